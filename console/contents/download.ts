@@ -12,7 +12,7 @@ import { knownEntries } from './views.js';
 type Client = Pick<ApiClient, 'request'>;
 
 /** Fetches level by level. Blocks that the cluster has freed stay missing. */
-async function fetchTrees(client: Client, roots: Iterable<string>, levels = Infinity): Promise<void> {
+export async function fetchTrees(client: Client, roots: Iterable<string>, levels = Infinity): Promise<void> {
   const open = [...new Set(roots)].filter((hash) => !isComplete(hash));
   if (open.length === 0 || levels === 0) return;
   const missing = open.filter((hash) => !isKnown(hash));

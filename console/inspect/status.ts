@@ -74,7 +74,7 @@ export function shownStatus(
     undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
     list: '`quorate routers --offline`',
     retry: (router) => `\`${followUp(context, 'routers retry', router)}\``,
-    rollout: (verb) => `\`${rolloutCommand(context, verb)}\``,
+    rollout: (verb, name) => `\`${rolloutCommand(context, verb, { name })}\``,
   });
   const reasons = withOperation(found, operations[0], wallTime(facts)).map((reason) => ({
     ...reason,

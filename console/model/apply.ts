@@ -6,6 +6,7 @@ import { formatPosition, type Position } from '../../messaging/wire/position.js'
 import { enrolledRouters } from '../model-access/read-routers.js';
 import { plural } from '../presentation/format.js';
 import { commandOfApply, prefixOf } from '../reconcile/apply-command.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { PlanView } from '../rollout/flows/plan-view.js';
 import { undoAdvice, type WaitSettings } from '../rollout/flows/wait.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
@@ -19,6 +20,7 @@ import { abortNotice } from '../write/override.js';
 import { ownRollout } from '../write/plan.js';
 import { rolloutNotices, runWrite, type Write } from '../write/run.js';
 import { carryOut } from './apply-writes.js';
+import { besideRollouts } from './beside-rollouts.js';
 import {
   configsOfFiles,
   type Input,
@@ -40,8 +42,8 @@ type ApplyOptions = Input & StageFlags & WaitSettings & ConfirmFlags & { readonl
 export async function applyFiles(context: CommandContext, given: ApplyOptions): Promise<ExitCode> {
   const manifests = await readAll(given);
   return withSession(context, given, (session) =>
-    runWrite(context, session, given, (hasAborted) =>
-      prepareApply(context, session.client, { ...given, overwrite: given.overwrite || hasAborted }, manifests),
+    runWrite(context, session, given, (hasAborted, aborted) =>
+      prepareApply(context, session.client, { ...given, overwrite: given.overwrite || hasAborted }, manifests, aborted),
     ),
   );
 }
@@ -51,18 +53,26 @@ async function prepareApply(
   client: ApiClient,
   given: ApplyOptions,
   manifests: Manifests,
+  aborted: readonly UnfinishedRollout[],
 ): Promise<Write> {
   const { out } = context;
   const held = await readWhole(context, client);
   const state = await readRolloutState(client, given, held.status);
   const staging = stagingOf(given, state.policy);
   const identity = { input: prefixOf({ ...given, manifests: manifests.entities }), mayContinue: staging !== null };
-  const before = state.unfinished?.stalled ? held.entities.map(withoutStagedData) : held.entities;
-  const view = await planFiles(context, { ...held, entities: before }, manifests, {
+  const before = state.unfinished.some(({ stalled }) => stalled) ? held.entities.map(withoutStagedData) : held.entities;
+  const whole = await planFiles(context, { ...held, entities: before }, manifests, {
     ...given,
     overwrite: given.overwrite || ownRollout(state, identity) !== undefined,
     readers: await prepareFiles(client, held, manifests),
     enrolled: given.prune ? await enrolledRouters(client) : undefined,
+  });
+  const { view, leftTo, ...files } = await besideRollouts(context, state, {
+    whole,
+    manifests,
+    held: held.entities,
+    before,
+    aborted,
   });
   const { steps, writes, after } = view.plan;
   const deletions = steps.filter(({ type }) => type === 'deleted').length;
@@ -72,7 +82,7 @@ async function prepareApply(
     intent: {
       writes: steps.map(writeOfStep),
       change: { steps: writes, before, after },
-      files: { held: held.entities, unchanged: unchangedOf(view, manifests) },
+      files: { held: held.entities, unchanged: unchangedOf(whole, manifests), ...files },
       described: configsOfFiles(view, manifests),
       ...identity,
       staging,
@@ -86,6 +96,7 @@ async function prepareApply(
         view,
         ['', ...rolloutNotices(writePlan), 'Nothing was changed (--dry-run).'].join(' '),
         writePlan,
+        { leftTo },
       ),
     announce(writePlan) {
       const lines = [...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)];
@@ -96,7 +107,7 @@ async function prepareApply(
         : `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
       return asks ? { action: 'apply', word: given.cluster, purpose } : undefined;
     },
-    reportRollout: (print) => print(view.json()),
+    reportRollout: (print) => print({ ...view.json(), leftTo }),
     async writeAtOnce({ stopping = [], lostServices: lost }, awaitRouters, waits) {
       const command = await commandOfApply(client, { ...given, manifests: manifests.entities, writes });
       const position = await carryOut(context, client, writes, command);
@@ -105,6 +116,7 @@ async function prepareApply(
       if (out.json)
         out.printJson({
           ...view.json(),
+          leftTo,
           position,
           routers,
           lostServices: lost,

@@ -7,9 +7,10 @@ import type { WholeModel } from '../model-access/read-model.js';
 import { allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { allRunningConfigs } from '../model-access/read-running.js';
 import { clean } from '../presentation/text.js';
-import { unfinishedRollout } from '../rollout/drive/start.js';
+import { isAmong } from '../reconcile/apply-plan.js';
+import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
+import { standingOf, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
 import { lossText, lostServices } from '../rollout/plan/lost-services.js';
-import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import { withSession } from '../session/session.js';
 import { type CommandContext, type ExitCode, followUp } from '../terminal/context.js';
 import { handEditWarnings } from '../write/hand-edits.js';
@@ -23,7 +24,7 @@ import {
   prepareFiles,
   readAll,
   showOnly,
-  unchangedOf,
+  wantedModel,
 } from './file-plan.js';
 import { readWhole } from './read.js';
 
@@ -41,7 +42,7 @@ export async function diffFiles(
         return {
           held: model,
           readers: await prepareFiles(client, model, manifests),
-          unfinished: await unfinishedRollout(client, model.status),
+          unfinished: await unfinishedRollouts(client, model.status),
           enrolled: given.prune ? await enrolledRouters(client) : undefined,
           routers: model.status.routers.drifted ? await allRouters(client) : [],
           rows: given.routers ? await allRunningConfigs(client, {}) : undefined,
@@ -50,7 +51,10 @@ export async function diffFiles(
     );
     const options = { overwrite: true, ...given, enrolled, readers, isComparison: true } as const;
     const isSnapshot = manifests.wholeModel === 'snapshot';
-    const absent = manifests.wholeModel === undefined ? [] : undescribed(held.entities, manifests);
+    const absent =
+      manifests.wholeModel === undefined
+        ? []
+        : undescribed(held.entities, manifests).filter((each) => isAmong(given.only, each));
     const view = await planFiles(
       context,
       isSnapshot ? withoutNamesakes(held, absent, manifests) : held,
@@ -59,8 +63,8 @@ export async function diffFiles(
     );
     const pruned = new Set(view.plan.steps.map(({ entity }) => entityKey(entity)));
     const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
-    const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
-    const refusal = pendingRolloutRefusal(unfinished, pending);
+    const wanted = wantedModel(view, manifests, held.entities);
+    const pending = unfinished.flatMap((each) => stillChangingWarning(standingOf(each, wanted)));
     const lost = lostServices(held.entities, view.plan.after);
     const described = configsOfFiles(view, manifests);
     const running =
@@ -85,7 +89,7 @@ export async function diffFiles(
     for (const each of handEditWarnings(routers, { before: held.entities, after: view.plan.after }))
       context.out.warn(clean(each));
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
-    if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
+    for (const warning of pending) context.out.warn(clean(warning));
     if (running !== undefined && !areAllCurrent(running)) return 1;
     return view.plan.steps.length + pending.length + onlyInModel.length === 0 ? 0 : 1;
   } catch (error) {

@@ -68,7 +68,7 @@ export function runUpdates(
     const state = await readRolloutState(client, given);
     const staging = stagingOfEdits(given, updates, state.policy);
     if (!hasAborted) await wanted.precheck?.();
-    const needsSteps = staging !== null || (state.isOverride && state.unfinished !== null);
+    const needsSteps = staging !== null || (state.isOverride && state.unfinished.length > 0);
     // Of several updates, one may name an entity that an earlier one renames, so each is resolved in its turn if possible.
     const edits = needsSteps || updates.length === 1 ? await Promise.all(updates.map(wanted.resolve)) : [];
     const identity = { input: inputOfEdits(edits), mayContinue: staging !== null };

@@ -5,6 +5,7 @@ import { referencesOf } from '../../messaging/contents/references.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { loadFiles } from '../contents/download.js';
 import { entityRules } from '../entity-rules.js';
 import { type PlainReaders, readersByConfig, readPlainReaders } from '../model-access/plain-readers.js';
@@ -14,12 +15,14 @@ import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
 import {
   type ApplyPlan,
+  isAmong,
   onlyStoresSelector,
   type ApplyOptions as PlanOptions,
   planApply,
 } from '../reconcile/apply-plan.js';
 import { type DescribedConfigs, describedConfigs } from '../reconcile/described-configs.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
+import type { WantedModel } from '../rollout/plan/left-to-rollouts.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
 import type { ClientSettings } from '../session/session.js';
 import { type CommandContext, inTarget, usageError } from '../terminal/context.js';
@@ -31,26 +34,37 @@ export interface Input extends ClientSettings {
   readonly kind: string | undefined;
   readonly set: string | undefined;
   readonly prune: boolean;
+  readonly only?: readonly string[] | undefined;
   readonly allowEmpty: boolean;
 }
 export type Manifests = Pick<GivenFiles, 'notes' | 'firstGap' | 'wholeModel' | 'isCopy'> & {
   readonly entities: readonly Manifest[];
+  readonly only?: Input['only'];
 };
 
 const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
 
-export function configsOfFiles({ plan: { after } }: PlanView, { entities }: Manifests): DescribedConfigs {
+export function configsOfFiles({ plan: { after } }: PlanView, { entities, only }: Manifests): DescribedConfigs {
   const named = new Set(entities.map(nameKey));
-  return describedConfigs(after, (entity) => named.has(nameKey(entity)));
+  return describedConfigs(after, (entity) => named.has(nameKey(entity)) && isAmong(only, entity));
 }
 
-export function unchangedOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
+export function unchangedOf({ plan: { steps, after } }: PlanView, { entities, only }: Manifests) {
   const changed = new Set(steps.map(({ entity }) => entityKey(entity)));
-  const named = new Set(entities.map(nameKey));
+  const named = new Set(entities.filter((each) => each.kind === 'router' || isAmong(only, each)).map(nameKey));
   return after.filter((entity) => named.has(nameKey(entity)) && !changed.has(entityKey(entity)));
 }
 
-export async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
+export function wantedModel(view: PlanView, manifests: Manifests, held: readonly Entity[]): WantedModel {
+  const { steps, after } = view.plan;
+  const described = new Set([...unchangedOf(view, manifests), ...steps.map(({ entity }) => entity)].map(entityKey));
+  const own = new Set(
+    [...held, ...after].flatMap((each) => (each.kind === 'config' && isAmong(manifests.only, each) ? each.id : [])),
+  );
+  return { held, after, described, isOwnConfig: manifests.only && ((id) => own.has(id)) };
+}
+
+export async function readAll({ files, kind, set, prune, only, allowEmpty }: Input): Promise<Manifests> {
   if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');
   if (prune && set === undefined)
     throw usageError(
@@ -58,7 +72,7 @@ export async function readAll({ files, kind, set, prune, allowEmpty }: Input): P
       'Give --applyset NAME. Only entities that were applied with that name are deleted.',
     );
   const { documents, ...remarks } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
-  return { entities: documents.map((each) => manifestOf(each, { kind, set })), ...remarks };
+  return { entities: documents.map((each) => manifestOf(each, { kind, set })), only, ...remarks };
 }
 
 const emptyRemedy =
@@ -71,9 +85,9 @@ const emptyRemedy =
 export async function prepareFiles(
   client: ApiClient,
   held: WholeModel,
-  { entities }: Manifests,
+  { entities, only }: Manifests,
 ): Promise<PlainReaders | undefined> {
-  const configs = entities.filter(({ kind }) => kind === 'config');
+  const configs = entities.filter((each) => each.kind === 'config' && isAmong(only, each));
   const named = new Set(configs.flatMap(({ id, name }) => [id, name]));
   const described = held.entities.filter(
     ({ kind, id, name }) => kind === 'config' && (named.has(id) || named.has(name)),
@@ -107,6 +121,15 @@ export async function planFiles(
       readonly readers: PlainReaders | undefined;
     },
 ): Promise<PlanView> {
+  const types = new Set(
+    [...entities, ...held.entities].flatMap(({ kind, name }) => (kind === 'configType' ? name : [])),
+  );
+  const unknown = options.only?.find((type) => !types.has(type));
+  if (unknown !== undefined)
+    throw usageError(
+      `--only: there is no config type ${unknown}`,
+      `The files and the cluster have: ${[...types].join(', ') || 'none'}.`,
+    );
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const whole = planForReaders(
     (more) => planApply(entities, held.entities, rules, { ...options, ...more }),

@@ -7,6 +7,7 @@ import { isSqliteFile } from '../../messaging/files/sqlite-header.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { someNames } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { takeSavedBlocks } from '../contents/copies.js';
@@ -31,10 +32,10 @@ import {
   type ReadKind,
 } from '../reconcile/import-plan.js';
 import { type ImportOutcome, runImport } from '../reconcile/run-import.js';
-import { unfinishedRollout } from '../rollout/drive/start.js';
+import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
-import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
+import { standingOf, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { type ClientSettings, withSession } from '../session/session.js';
 import {
@@ -131,11 +132,13 @@ async function warnOfRollout(
   leader: NodeStatus,
   source: Source,
 ): Promise<void> {
-  const unfinished = await unfinishedRollout(client, leader);
-  if (unfinished === null) return;
+  const rollouts = await unfinishedRollouts(client, leader);
+  if (rollouts.length === 0) return;
   const { entities } = await readModel({ client, kinds: [], signal: context.signal });
-  const found = pendingRolloutRefusal(unfinished, pendingEntities(unfinished, entities, entitiesOf(source)));
-  if (found !== null) context.out.warn(clean(found.message));
+  const described = new Set(entitiesOf(source).map(entityKey)).intersection(new Set(entities.map(entityKey)));
+  for (const each of rollouts)
+    for (const warning of stillChangingWarning(standingOf(each, { held: entities, after: entities, described })))
+      context.out.warn(clean(warning));
 }
 
 function entitiesOf(source: Source) {

@@ -70,7 +70,7 @@ async function prepareUndo(
   const { writes: _writes, writeCount: _count, ...asked } = answer;
   await loadUndoFiles(client, asked);
   const state = await readRolloutState(client, given);
-  const plan = state.isOverride && state.unfinished && !hasAborted ? withoutRolloutLocks(asked) : asked;
+  const plan = state.isOverride && state.unfinished.length > 0 && !hasAborted ? withoutRolloutLocks(asked) : asked;
   const linesOf = (writePlan: WritePlan) => [
     ...planLines(context, plan, writePlan.staged !== undefined),
     ...stageLines(writePlan),

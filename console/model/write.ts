@@ -218,7 +218,7 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
   };
   await runWrite(context, session, given, async (hasAborted) => {
     const state = await readRolloutState(client, given);
-    const claims = state.isOverride && state.unfinished && (await wouldPass()) ? [entityKey(entity)] : [];
+    const claims = state.isOverride && state.unfinished.length > 0 && (await wouldPass()) ? [entityKey(entity)] : [];
     // Delete only the version that the operator confirmed, not a newer one.
     const version = hasAborted ? undefined : (given.version ?? (given.yes ? undefined : entity.version));
     return {

@@ -15,6 +15,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { rolloutsOf } from '../../messaging/wire/schemas/status.js';
 import { plural } from './format.js';
 import { pausedText, stageText } from './stages.js';
 
@@ -40,7 +41,7 @@ export interface RouterCommands {
   /** Always names a router, because the command would otherwise replace the edits by hand on all of them. */
   readonly retry: (router: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
-  readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
+  readonly rollout: (verb: 'status' | 'resume' | 'abort', name?: string) => string;
 }
 
 /**
@@ -87,7 +88,11 @@ export function withRouterReasons(
   if (missing !== undefined) found.push(missingReason(missing, commands));
   if (notServing !== undefined) found.push(notServingReason(notServing, commands));
   if (drifted !== undefined) found.push(driftReason(drifted, commands));
-  if (leader?.rollout !== undefined) found.unshift(rolloutReason(leader.rollout, leader.at, commands));
+  const rollouts = rolloutsOf(leader);
+  const naming = ({ name }: RolloutSummary): Pick<RouterCommands, 'rollout'> => ({
+    rollout: (verb) => commands.rollout(verb, rollouts.length > 1 ? name : undefined),
+  });
+  found.unshift(...rollouts.map((each) => rolloutReason(each, leader?.at ?? 0, naming(each))));
   return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
 }
 
@@ -128,7 +133,7 @@ function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>,
   };
 }
 
-function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: RouterCommands): Reason {
+function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: Pick<RouterCommands, 'rollout'>): Reason {
   const { title, startedBy, undoing, stage, stages, driven, paused } = summary;
   const what = `The rollout of ${title} by ${startedBy}`;
   const about = { code: 'rollout-stopped', level: 'warn', node: null } as const;

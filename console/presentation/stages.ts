@@ -1,6 +1,6 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
-import { excusedText } from '../../messaging/rules/rollout/report-verdict.js';
+import { excusedText, foreignHarmText } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
@@ -25,7 +25,9 @@ export function returnText(routers: readonly string[]): string {
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
 export function progressText(progress: StageProgress, isDriven = true): string {
   const counts = outcomeText(progress.routers) + (progress.excused ? `, ${excusedText(progress.excused)}` : '');
-  return progress.state === 'baking' && isDriven ? `${counts}; ${stageStateText(progress)}` : counts;
+  return (progress.state === 'baking' || progress.harmedByOthers) && isDriven
+    ? `${counts}; ${stageStateText(progress)}`
+    : counts;
 }
 
 /** A promotion or a replacement skips the stages that would judge the routers without the change. */
@@ -34,7 +36,8 @@ export function indirectHarmWarnings(progress: StageProgress | null | undefined)
   return troubled.length === 0 ? [] : [`the unfinished rollout may have harmed other routers: ${troubled.join(', ')}`];
 }
 
-export function stageStateText({ state, bakeLeftMs, routers }: StageProgress): string {
+export function stageStateText({ state, bakeLeftMs, routers, harmedByOthers }: StageProgress): string {
+  if (state === 'waiting' && harmedByOthers) return `waiting, because ${foreignHarmText(harmedByOthers)}`;
   if (state === 'waiting' && routers.silent && routers.counts.pending === 0) return 'waiting';
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;
@@ -74,3 +77,6 @@ export function policyNote(leader: NodeStatus | undefined, aim?: Aim): string | 
 export function pausedText({ passedAt }: Pick<StagedRollout, 'passedAt'>, nowMs: number): string {
   return passedAt === undefined ? '' : ` (${formatAge(nowMs - passedAt)} so far)`;
 }
+
+export const heldText = (title: string): string =>
+  `waiting for a stage of the rollout of ${title} to pass, because the policy spreads both`;

@@ -9,14 +9,14 @@
 import { createHash, randomInt } from 'node:crypto';
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { applyIdPrefix, newApplyId, parseApplyRequestId } from '../../messaging/wire/identifiers.js';
-import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
+import { byCodeUnit, canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { WriteCommand } from '../model-access/run-writes.js';
 import type { Step } from '../model-access/step.js';
 import type { Manifest } from '../model-files/apply/manifests.js';
 import type { ApplyOptions } from './apply-plan.js';
 import { mayResume } from './continuation.js';
 
-export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune'> {
+export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune' | 'only'> {
   readonly manifests: readonly Manifest[];
   readonly writes: readonly Step[];
 }
@@ -49,8 +49,10 @@ export async function commandOfApply(client: ApiClient, input: ApplyInput): Prom
 }
 
 /** The id prefix for this input. It does not depend on the order or the formatting of the files. */
-export function prefixOf({ manifests, set, prune }: Omit<ApplyInput, 'writes'>): string {
-  const hash = createHash('sha256').update(canonicalJson({ set, prune }));
+export function prefixOf({ manifests, set, prune, only }: Omit<ApplyInput, 'writes'>): string {
+  const hash = createHash('sha256').update(
+    canonicalJson({ set, prune, ...(only && { only: only.toSorted(byCodeUnit) }) }),
+  );
   const texts = manifests.map(({ kind, id, name, tags, spec, recordedRouters, routers = recordedRouters }) =>
     canonicalJson([kind, name, id, tags, spec, ...(routers === undefined ? [] : [routers])]),
   );

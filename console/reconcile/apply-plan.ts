@@ -5,11 +5,13 @@ import { hasReferences } from '../../messaging/contents/references.js';
 import { merge, patchBetween } from '../../messaging/rules/model/patch.js';
 import { checkVersion, referencesOf } from '../../messaging/rules/model/rules.js';
 import { revokedTag } from '../../messaging/rules/registers/revocation.js';
+import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/wire/kinds/index.js';
 import { policySides } from '../../messaging/wire/kinds/selection.js';
+import { changedConfigsBetween, patchFor } from '../../messaging/wire/model/changed-configs.js';
 import { byIdOfKind, entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { asHeld, withReferences } from '../contents/stored-form.js';
@@ -52,6 +54,8 @@ export interface ApplyOptions {
   readonly set: string | undefined;
   /** Whether to delete the entities of that set that are not in the files. */
   readonly prune: boolean;
+  /** If given, only these config types, their configs and the routers' references to them are written. */
+  readonly only?: readonly string[] | undefined;
   /** Whether to ignore the versions in the files. */
   readonly overwrite: boolean;
   /** The routers that have a valid key or token in the register. */
@@ -68,6 +72,15 @@ export function planApply(
   options: ApplyOptions,
 ): ApplyPlan {
   return new ApplyPlanning(held, rules, options).plan(manifests);
+}
+
+/** Whether an entity is one of these config types, or a config of one. Without a list, every entity is. */
+export function isAmong(
+  only: ApplyOptions['only'],
+  { kind, name, spec }: Pick<Entity, 'kind' | 'name' | 'spec'>,
+): boolean {
+  if (only === undefined) return true;
+  return kind === 'config' ? only.includes(typeOfConfig({ spec })) : kind === 'configType' && only.includes(name);
 }
 
 interface Match {
@@ -102,10 +115,14 @@ class ApplyPlanning {
     const { early = [], late = [] } = Object.groupBy(inWritingOrder(matched), ({ manifest }) =>
       byReferences(manifest.kind, 'router') < 0 ? 'early' : 'late',
     );
-    this.#write(early);
+    const { only } = this.#options;
+    this.#write(early.filter(({ manifest }) => isAmong(only, manifest)));
     // The configs now have their final ids, names and selectors.
-    this.#write(this.#withSelectedConfigs(late));
-    const unchanged = manifests.length - this.#steps.length;
+    const selected = this.#withSelectedConfigs(late);
+    if (only === undefined) this.#write(selected);
+    else this.#writeReferences(selected.filter(({ manifest }) => manifest.kind === 'router'));
+    const compared = matched.filter(({ manifest, held }) => isAmong(only, manifest) || held?.kind === 'router');
+    const unchanged = compared.length - this.#steps.length;
     this.#prune();
     return {
       steps: this.#steps,
@@ -133,9 +150,52 @@ class ApplyPlanning {
     }
   }
 
+  /** For `only`: gives the routers of the model their references to configs of those types, and changes nothing else. */
+  #writeReferences(routers: readonly Match[]): void {
+    const isOwn = (id: string): boolean =>
+      [this.#trial.get('config', id) ?? []].flat().some((each) => isAmong(this.#options.only, each));
+    const others = new Set(
+      this.#described.values().flatMap(({ kind, id, name }) => (kind === 'config' ? [id, name] : [])),
+    );
+    for (const { manifest, held } of routers) {
+      if (held === undefined) continue;
+      try {
+        this.#refuseOtherSet(held);
+        const wanted = configIdsOf({ spec: this.#specOf(manifest, manifest.tags) });
+        const changedConfigs = changedConfigsBetween(held, { spec: { configs: wanted } }).filter(isOwn);
+        const isValid = (id: string): boolean => others.has(id) || this.#trial.get('config', id) !== undefined;
+        // A reference that names nothing may be a slip in the name of the config that the router would lose.
+        const slips = changedConfigs.some((id) => !wanted.includes(id)) ? wanted.filter((id) => !isValid(id)) : [];
+        if (!Array.isArray(manifest.spec['configs'] ?? [])) this.#rules.checkNew(manifest);
+        if (changedConfigs.length === 0) continue;
+        const write = { patch: { spec: { configs: wanted } }, changedConfigs: [...changedConfigs, ...slips] };
+        const patch = patchFor(held, write);
+        const entity = this.#trial.tryUpdate(
+          held,
+          wanted.length > 0 || patch !== write.patch ? patch : { spec: { configs: null } },
+          undefined,
+        );
+        this.#trial.put(entity);
+        this.#add({
+          type: 'updated',
+          kind: 'router',
+          entity,
+          before: held,
+          fields: fieldChanges(held, entity),
+          version: held.version,
+        });
+      } catch (error) {
+        throw located(manifest, toQuorateError(error));
+      }
+    }
+    const absent = routers.flatMap(({ manifest, held }) => (held ? [] : manifest.name));
+    if (absent.length > 0)
+      this.#notes.push(`--only creates no routers, so these are left out: ${namesText(absent, absent.length)}`);
+  }
+
   #withSelectedConfigs(matched: readonly Match[]): readonly Match[] {
     const fleet = this.#fleet(matched);
-    const selections = selectionsOf(fleet);
+    const selections = selectionsOf(fleet).filter(({ config }) => isAmong(this.#options.only, config));
     if (selections.length === 0) return matched;
     this.#notes.push(...checkSelectors(selections, fleet));
     const { added, notes } = selectedConfigs(selections, fleet);
@@ -271,7 +331,7 @@ class ApplyPlanning {
       manifest,
       Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]),
     );
-    const spec = this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) });
+    const spec = inHeldOrder(this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) }), held);
     const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
     const fields = withSelectorField(fieldChanges(before, { name, tags, spec }), held.tags, tags);
     if (fields.length === 0) return null;
@@ -330,9 +390,9 @@ class ApplyPlanning {
     return hasKeyTags(entity) || (entity.kind === 'router' && this.#options.enrolled?.has(entity.id) === true);
   }
 
-  #mayPrune({ tags }: Entity): boolean {
-    const { set, prune } = this.#options;
-    return prune && set !== undefined && tags[applySetTag] === set;
+  #mayPrune(entity: Entity): boolean {
+    const { set, prune, only } = this.#options;
+    return prune && set !== undefined && entity.tags[applySetTag] === set && isAmong(only, entity);
   }
 
   /** The entities to delete, in the order in which they can be deleted. */
@@ -363,6 +423,12 @@ class ApplyPlanning {
   #prune(): void {
     for (const entity of this.#pruned.values()) {
       const { version } = this.#current(entity);
+      // A run with all types may delete the user too.
+      const [user] = this.#options.only ? this.#trial.referrers(entity.kind, entity.id, 1) : [];
+      if (user !== undefined) {
+        this.#notes.push(`the ${entity.kind} ${entity.name} stays as long as the ${user.kind} ${user.id} refers to it`);
+        continue;
+      }
       try {
         this.#trial.deleteUnused(entity);
       } catch (error) {
@@ -437,6 +503,12 @@ function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
   return Object.fromEntries(
     Object.entries(withoutEmptyConfigs(spec)).filter(([field]) => field in known || field in wanted),
   );
+}
+
+/** The order of references has no effect, and depends on which of several rollouts wrote last. */
+function inHeldOrder(spec: Spec, held: Entity): Spec {
+  const isSame = configIdsOf(held).length > 0 && changedConfigsBetween(held, { spec }).length === 0;
+  return isSame ? { ...spec, configs: configIdsOf(held) } : spec;
 }
 
 /** An empty list of configs means the same as none. */

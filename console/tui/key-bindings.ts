@@ -140,6 +140,8 @@ export const bindings: readonly Binding[] = [
   bind('changes', 'undo', 'u', 'Undo the change; nothing changes until you confirm', 'undo'),
   later(bind('changes', 'rollout', 'f', 'Follow the change through the fleet', 'fleet')),
   later(bind('rollout', 'undo', 'u', 'Undo the unfinished rollout; from Changes, the chosen change', 'undo')),
+  later(bind('rollout', 'next', 'tab', 'Show the next unfinished rollout')),
+  later(bind('rollout', 'previous', 'shift-tab', 'Show the previous unfinished rollout')),
   later(bind('history', 'undo', 'u', 'Undo the write; nothing changes until you confirm', 'undo')),
   bind('events', 'pause', 'p', 'Pause or resume', 'pause'),
   bind('operations', 'actions', 'a', 'Actions for this operation: cancel or resume it', 'actions'),

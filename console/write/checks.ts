@@ -5,6 +5,7 @@ import { referencesOf } from '../../messaging/contents/references.js';
 import { hasLargeData, stagedSizeRefusal } from '../../messaging/rules/model/large-data.js';
 import { plainReaderRefusal } from '../../messaging/rules/model/plain-readers.js';
 import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/registers/deploy-access.js';
+import { overlapError } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
@@ -22,7 +23,6 @@ import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-rou
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import { affectsRouters, type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
-import { pendingEntities, pendingRolloutRefusal } from '../rollout/plan/pending-entities.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
@@ -90,14 +90,16 @@ async function enabledRouters({ state: { client, policy }, intent, change }: Fac
   return staging && (staging.isImplied || policy) ? [(await enablingRefusal(client, change)) ?? []].flat() : [];
 }
 
-function replacement({ state: { unfinished }, change, delivery: { staged } }: Facts): Findings {
-  return unfinished && change.replacement && staged ? replacementWarnings(unfinished, staged.planned) : [];
+function replacement({ intent: { files }, change, delivery: { staged } }: Facts): Findings {
+  return files?.replaced && change.replacement && staged ? replacementWarnings(files.replaced, staged.planned) : [];
 }
 
-/** Refuses files that match the model only until the unfinished rollout ends. */
-function pendingRollout({ state: { unfinished }, intent: { files }, change }: Facts): Findings {
-  if (files === undefined || change.replacement) return [];
-  return [pendingRolloutRefusal(unfinished, pendingEntities(unfinished, files.held, files.unchanged)) ?? []].flat();
+/** Refuses files that give other values than a rollout does, also if they match the model until that ends. */
+function pendingRollout({ state, intent: { files }, change }: Facts): Findings {
+  return (files?.standings ?? []).flatMap(({ unfinished, contradicted: [key] }) => {
+    const stays = state.unfinished.includes(unfinished) && unfinished.rollout.id !== change.replacement?.replaces;
+    return stays && key !== undefined ? overlapError(unfinished.rollout, `the ${key.replace('/', ' ')}`) : [];
+  });
 }
 
 /** Refuses large data before the first write, because the leader would refuse it halfway. */

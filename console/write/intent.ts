@@ -9,7 +9,9 @@ import type { Step } from '../model-access/step.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
 import type { FoundAccess } from '../presentation/access.js';
 import type { DescribedConfigs } from '../reconcile/described-configs.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { Change } from '../rollout/plan/edit-plan.js';
+import type { Standing } from '../rollout/plan/left-to-rollouts.js';
 import type { DeliveryOptions } from '../rollout/plan/plan-delivery.js';
 import { accessOf, type Operator } from '../session/access.js';
 
@@ -34,7 +36,13 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   /** Keys of further entities that the write needs. An override aborts a rollout that has locked one of them. */
   readonly claims?: readonly string[];
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
-  readonly files?: { readonly held: readonly Entity[]; readonly unchanged: readonly Entity[] };
+  readonly files?: {
+    readonly held: readonly Entity[];
+    readonly unchanged: readonly Entity[];
+    /** How the files relate to each unfinished rollout. The writes lack what those deliver, except for the one that is replaced. */
+    readonly standings: readonly Standing[];
+    readonly replaced?: UnfinishedRollout | undefined;
+  };
   /** The configs that the files describe. A run without changes judges them, and any other run names their faults. */
   readonly described?: DescribedConfigs;
 }

@@ -1,5 +1,5 @@
 /**
- * A command with `--i-understand` aborts a rollout that is in its way. Writing past the rollout would not last, because
+ * A command with `--i-understand` aborts a rollout whose entities it gives other values. Writing past the rollout would not last, because
  * a later stage or the undo would overwrite the change.
  */
 
@@ -7,14 +7,15 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { undoneText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { RolloutState } from '../rollout/plan/plan-delivery.js';
 import { withRetryFlag } from '../rollout/plan/refusal-text.js';
 import type { CommandContext } from '../terminal/context.js';
 
 const nameOf = ({ title, startedBy }: StagedRollout): string => `the rollout of ${clean(title)} by ${startedBy}`;
 
-export const abortNotice = (rollout: StagedRollout): string =>
-  `This first aborts ${nameOf(rollout)}, and undoes all its changes.`;
+export const abortNotice = (aborts: readonly Pick<UnfinishedRollout, 'rollout'>[]): string =>
+  aborts.map(({ rollout }) => `This first aborts ${nameOf(rollout)}, and undoes all its changes.`).join(' ');
 
 export async function abortForOverride(
   context: CommandContext,

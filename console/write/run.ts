@@ -8,6 +8,7 @@ import { isPaused } from '../../messaging/wire/schemas/stages.js';
 import { clean } from '../presentation/text.js';
 import { type Described, describedIn } from '../rollout/drive/own-configs.js';
 import { startRollout } from '../rollout/drive/start.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import {
   type CompletedRollout,
   continueRollout,
@@ -23,6 +24,7 @@ import {
   waitForRouters,
 } from '../rollout/flows/wait.js';
 import { type RolloutState, readRolloutState } from '../rollout/plan/plan-delivery.js';
+import { pausedRefusal } from '../rollout/plan/refusal-text.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Operator, requireAccess } from '../session/access.js';
 import type { Session } from '../session/session.js';
@@ -31,7 +33,7 @@ import type { CommandContext, ExitCode } from '../terminal/context.js';
 import { isCheckedWhenNew } from './checks.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './intent.js';
 import { abortForOverride, abortNotice } from './override.js';
-import { planWrite, type WritePlan } from './plan.js';
+import { planDryRun, planWrite, type WritePlan } from './plan.js';
 import { uploadFiles } from './upload-files.js';
 
 export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {
@@ -83,12 +85,13 @@ export async function runWrite(
   context: CommandContext,
   session: Session,
   given: RunSettings,
-  prepare: (hasAborted: boolean) => Promise<Write | ExitCode>,
+  prepare: (hasAborted: boolean, aborted: readonly UnfinishedRollout[]) => Promise<Write | ExitCode>,
 ): Promise<ExitCode> {
   const run: Run = { context, session, given, warned: new Set() };
-  let hasAborted = false;
+  let aborted: readonly UnfinishedRollout[] = [];
   for (;;) {
-    const write = await prepare(hasAborted);
+    const hasAborted = aborted.length > 0;
+    const write = await prepare(hasAborted, aborted);
     if (typeof write === 'number') return write;
     const plan = await checkedPlan(run, write, hasAborted);
     if (given.dryRun) {
@@ -98,7 +101,7 @@ export async function runWrite(
     if (plan.continues === undefined) await announceAndConfirm(run, write, plan);
     const outcome = await carryOut(run, write, plan);
     if (outcome === 'done') return 0;
-    hasAborted = true;
+    aborted = plan.aborts ?? [];
   }
 }
 
@@ -108,12 +111,13 @@ async function checkedPlan(run: Run, write: Write, hasAborted: boolean): Promise
   const { out, args } = context;
   const { state, intent } = write;
   const author: Author = { ...authorOf(session.connection, given), args, mayAbort: state?.isOverride && !hasAborted };
-  const plan = state === null ? { warnings: [] } : await planWrite(state, intent, author);
+  const plan = state === null ? { warnings: [] } : await (given.dryRun ? planDryRun : planWrite)(state, intent, author);
   if (plan.note !== undefined) out.note(plan.note);
   for (const warning of plan.warnings.filter((each) => !warned.has(each))) {
     out.warn(clean(warning));
     warned.add(warning);
   }
+  if (plan.blockedBy) out.warn(clean(`without --dry-run, this is refused now: ${plan.blockedBy.message}`));
   if (plan.refusal !== undefined) {
     // With --json, the error is the only result.
     if (given.dryRun && !out.json) write.preview?.(plan);
@@ -136,7 +140,7 @@ async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done'
   const { context, given } = run;
   const { state, intent } = write;
   if (state !== null && plan.aborts !== undefined) {
-    await abortForOverride(context, state, plan.aborts);
+    for (const { rollout } of plan.aborts) await abortForOverride(context, state, rollout);
     return 'aborted-rollout';
   }
   if (plan.continues === undefined)
@@ -191,12 +195,18 @@ async function rollOut(
   context: CommandContext,
   state: RolloutState,
   { waitTimeoutMs, requestId }: RunSettings,
-  { staging }: Intent,
+  { staging, input }: Intent,
   { continues, staged }: WritePlan,
 ): Promise<CompletedRollout | null> {
   const { client } = state;
   const drive = { ...staging, timeoutMs: waitTimeoutMs };
-  if (continues !== undefined) return continueRollout(context, client, continues, drive);
+  let last: CompletedRollout | null = null;
+  for (const each of continues ?? []) {
+    const paused = pausedRefusal(each.rollout, staging?.untilStage);
+    if (paused !== null) context.out.warn(clean(paused.message));
+    else last = await continueRollout(context, client, each, { ...drive, isGuest: each.rollout.input !== input });
+  }
+  if (last !== null) return last;
   if (staged === undefined) return null;
   const rollout = await startRollout(client, staged, requestId);
   return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
@@ -205,7 +215,10 @@ async function rollOut(
 /** Says what the plan would do with an unfinished rollout. */
 export function rolloutNotices({ aborts, continues }: WritePlan): readonly string[] {
   if (continues !== undefined)
-    return [`The unfinished rollout would ${isPaused(continues.rollout) ? 'stay paused' : 'continue'}.`];
+    return continues.map(
+      ({ rollout }) =>
+        `The unfinished rollout${rollout.name ? ` of ${clean(rollout.title)}` : ''} would ${isPaused(rollout) ? 'stay paused' : 'continue'}.`,
+    );
   return aborts === undefined ? [] : [abortNotice(aborts)];
 }
 

@@ -34,7 +34,7 @@ export async function undoIntent(
   const flags = { ...given, defaultStages: null };
   const input = hash('sha256', `undo ${target.change} ${target.only === true}`).slice(0, 32);
   // The leader also knows of conflicts that are not among the listed steps.
-  const locked = plan.obstacles.some(isRolloutLock) ? (unfinished?.details.entities ?? []) : [];
+  const locked = plan.obstacles.filter(isRolloutLock).map(entityKey);
   const common = {
     isUndo: true,
     input,
@@ -42,7 +42,8 @@ export async function undoIntent(
     retry: flags.retry,
     claims: [...plan.steps.map(entityKey), ...locked],
   };
-  if (!plan.mayRun) return { ...common, writes: plan.writes ?? [], staging: unfinished && stagingOf(flags, policy) };
+  if (!plan.mayRun)
+    return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, policy) : null };
   const pageFrom = (writesFrom: number) =>
     client.request('model.plan-undo', { ...target, writes: true, writesFrom }, { requestId: flags.requestId, signal });
   // Only stages need the writes of a large undo.

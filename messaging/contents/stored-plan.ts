@@ -6,6 +6,7 @@
 import * as z from 'zod';
 import { formatCount } from '../util/words.js';
 import { QuorateError } from '../wire/errors.js';
+import { partOf } from '../wire/model/changed-configs.js';
 import { blockHashSchema } from '../wire/schemas/contents.js';
 import { plannedWriteSchema, type RolloutPlan, rolloutPlanSchema } from '../wire/schemas/stages.js';
 import { type BlockSink, buildFile } from './build.js';
@@ -18,7 +19,7 @@ const pieceBytes = 256 * 1024;
 export const outlineSchema = z.object({
   stages: rolloutPlanSchema.shape.stages,
   pieces: z.array(blockHashSchema),
-  writes: z.array(plannedWriteSchema.pick({ kind: true, id: true, version: true, shared: true })),
+  writes: z.array(plannedWriteSchema.pick({ kind: true, id: true, version: true, shared: true, changedConfigs: true })),
   /** The contents that the writes refer to. */
   roots: z.array(blockHashSchema),
 });
@@ -29,7 +30,10 @@ export function outlineOf({ stages, writes }: RolloutPlan, pieces: readonly stri
   return {
     stages,
     pieces: [...pieces],
-    writes: writes.map(({ kind, id, version, shared }) => ({ kind, id, version, shared })),
+    writes: writes.map((write) => {
+      const { kind, id, version, shared } = write;
+      return { kind, id, version, shared, changedConfigs: partOf(write)?.slice() };
+    }),
     roots: [...new Set(roots)],
   };
 }

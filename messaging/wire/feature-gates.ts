@@ -130,6 +130,10 @@ export const featureGates = {
     since: 15,
     summary: 'The files of configs are stored once, by their hash, and a rollout may have any size.',
   },
+  'parallel-rollouts': {
+    since: 15,
+    summary: 'Up to eight rollouts that share no entity and no program may be unfinished at a time.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

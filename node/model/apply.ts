@@ -47,7 +47,7 @@ import { trimJournal, trimSliceBytes } from './journal-trim.js';
 import { markKeysRestored, migrateKeyTags, recordHosts, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
-import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
+import { putRollout, rolloutConflict, unfinishedRollouts } from './rollout.js';
 import { judgeRollout, judgeWrite, mayChangeRouters, policyOf, putPolicy } from './rollout-policy.js';
 import type { ChangeRow, HistoryRange, JournalRow, ModelMeta, ModelStore } from './store.js';
 import { beginTimeline, continueTimeline } from './timeline.js';
@@ -114,8 +114,8 @@ class Batch {
   private history: HistoryRange | undefined;
   /** Caches whether the gate `model-undo` is raised. Undefined until an update needs the answer. */
   private keepsReplaced: boolean | undefined;
-  /** Caches the unfinished rollout, or null if there is none. Undefined until a write needs the answer. */
-  private rollout: StagedRollout | null | undefined;
+  /** Caches the unfinished rollouts. Undefined until a write needs the answer. */
+  private rollouts: readonly StagedRollout[] | undefined;
   /** Caches the rollout policy in the same way. */
   private policy: RolloutPolicy | null | undefined;
   /** Fields of the meta that only a new timeline changes. */
@@ -203,7 +203,7 @@ class Batch {
       case 'rollout.put': {
         const verdict = judgeRollout(this.store, command);
         const refusal = verdict.refusal ?? putRollout(this.store, command);
-        this.rollout = undefined;
+        this.rollouts = undefined;
         if (refusal !== undefined)
           return { type: 'refused', index: this.index, code: refusal.code, message: refusal.message };
         verdict.record?.();
@@ -266,8 +266,8 @@ class Batch {
       const message = `writes are paused by the operation ${this.writesPausedBy}`;
       return { type: 'refused', index, code: 'paused', message };
     }
-    if (this.rollout === undefined) this.rollout = unfinishedRollout(this.store);
-    const conflict = rolloutConflict(this.store, this.rollout, command) ?? this.missingContents(command);
+    this.rollouts ??= unfinishedRollouts(this.store);
+    const conflict = rolloutConflict(this.store, this.rollouts, command) ?? this.missingContents(command);
     const result = conflict === undefined ? this.applyWithinPolicy(command) : ({ ok: false, ...conflict } as const);
     if (!result.ok) {
       const { code, message } = result;

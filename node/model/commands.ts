@@ -81,6 +81,8 @@ export interface UpdateCommand extends Stamp, Expectation {
   readonly kind: string;
   readonly id: string;
   readonly patch: EntityPatch;
+  /** As in a planned write. Needs the gate `parallel-rollouts`. */
+  readonly changedConfigs?: readonly string[] | undefined;
 }
 
 export interface DeleteCommand extends Stamp, Expectation {
@@ -274,7 +276,19 @@ export function encodeCommand(command: Command): Uint8Array {
 function optionsOf(command: EntityCommand): object {
   const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
-  return { partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes };
+  const changedConfigs = command.type === 'update' ? command.changedConfigs : undefined;
+  return {
+    partOf,
+    createdAt,
+    changedConfigs,
+    schemaSha256,
+    rollout,
+    leadership,
+    fleet,
+    overridesPolicy,
+    message,
+    undoes,
+  };
 }
 
 const stampOf = ({ requestId, at, by }: Stamp) => [requestId, at, by];

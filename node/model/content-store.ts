@@ -38,6 +38,6 @@ export interface ContentStore {
   hold(holder: Hold['holder'], id: string): Hold | undefined;
   /** Adds a hold as the newest, in place of one with the same holder and id. A hold without roots is only deleted. */
   putHold(hold: Hold): void;
-  /** The oldest hold whose id does not begin with `except`. */
-  oldestHold(holder: Hold['holder'], except?: string): Hold | undefined;
+  /** The oldest hold whose id begins with none of `except`. */
+  oldestHold(holder: Hold['holder'], except?: readonly string[]): Hold | undefined;
 }

@@ -20,10 +20,10 @@ import type { ContentReference } from '../../messaging/contents/references.js';
 import { setHold } from './content-holds.js';
 import type { BlockRow, ContentStore, Hold } from './content-store.js';
 import { invariant } from './invariant.js';
-import { unfinishedRollout } from './rollout.js';
+import { unfinishedRollouts } from './rollout.js';
 import type { ModelStore } from './store.js';
 
-type Store = Pick<ModelStore, 'contents' | 'record' | 'outcomeOf'>;
+type Store = Pick<ModelStore, 'contents' | 'record' | 'records' | 'outcomeOf'>;
 
 export interface ContentRefusal {
   readonly code: 'contents-missing' | 'contents-full' | 'invalid-request' | 'overloaded';
@@ -115,17 +115,17 @@ function newRow(
 
 /**
  * The next thing to free: an unused block that is not a recent upload, or else a hold that has lost its purpose.
- * @param needsRoom the oldest undo then loses its contents too, unless it is that of the unfinished rollout
+ * @param needsRoom the oldest undo then loses its contents too, unless it is that of an unfinished rollout
  */
 export function nextToFree(store: Store, at: number, needsRoom = false): BlockRow | Hold | undefined {
   const { contents } = store;
   if (contents.totalBytes() === 0) return undefined;
   const unused = contents.firstUnused(Math.max(1, at - uploadKeptMs), at + uploadKeptMs);
   if (unused !== undefined) return unused;
-  const rollout = unfinishedRollout(store)?.id;
-  const ofRollout = contents.oldestHold('rollout', rollout);
+  const rollouts = unfinishedRollouts(store).map(({ id }) => id);
+  const ofRollout = contents.oldestHold('rollout', rollouts);
   if (ofRollout !== undefined) return ofRollout;
-  const ofUndo = contents.oldestHold('undo', rollout);
+  const ofUndo = contents.oldestHold('undo', rollouts);
   return ofUndo !== undefined && (needsRoom || store.outcomeOf(ofUndo.id) === undefined) ? ofUndo : undefined;
 }
 

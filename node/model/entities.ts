@@ -1,4 +1,5 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
+
 import { hash } from 'node:crypto';
 import { merge, ownValue, patched } from '../../messaging/rules/model/patch.js';
 import {
@@ -10,6 +11,7 @@ import {
   type Refusal,
 } from '../../messaging/rules/model/rules.js';
 import { findKind, type KindDefinition } from '../../messaging/wire/kinds/index.js';
+import { patchFor } from '../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
@@ -56,7 +58,7 @@ export function isRepeated({ type, entity, replaced, trimmed }: ChangeRow, comma
     case 'create':
       return canonicalJson([name, tags, spec]) === canonicalJson([command.name, command.tags, command.spec]);
     case 'update': {
-      const { patch } = command;
+      const patch = patchFor(entity, command);
       const asked = [patch.name ?? name, merge(tags, patch.tags ?? {}), merge(spec, patch.spec ?? {})];
       const namesOthers = replaced !== undefined && keysOf(replaced) !== keysOf(patch);
       return !namesOthers && canonicalJson([name, tags, spec]) === canonicalJson(asked);
@@ -123,11 +125,12 @@ function insert(store: EntityStore, entity: Entity, command: EntityCommand): Ent
 }
 
 function update(store: EntityStore, command: UpdateCommand): EntityChange {
-  const { kind, id, patch } = command;
+  const { kind, id } = command;
   const definition = definitionOf(kind);
   const found = findForChange(store, command);
   if (!found.ok) return found;
   const before = found.entity;
+  const patch = patchFor(before, command);
   const { name, tags, spec } = patched(before, patch);
   const references = definition.references(spec);
   // The clocks of successive leaders may differ, but an entity's timestamps must never decrease.

@@ -38,6 +38,8 @@ const coverage: Readonly<Record<RecordBucket, FeatureGate | 'always' | 'never'>>
   changedRouters: 'whole-comparison',
   policyOverride: 'whole-comparison',
   deletedRouter: 'whole-comparison',
+  endedRollouts: 'parallel-rollouts',
+  failedChanges: 'parallel-rollouts',
   // Not replicated: each member derives it, if it can.
   transition: 'never',
 };

@@ -8,7 +8,7 @@ import { jsonBytes } from '../../messaging/util/json-size.js';
 import { digestOfChange } from './entities.js';
 import { isGateRaised } from './gates.js';
 import { invariant } from './invariant.js';
-import { rolloutKey, writerOf } from './rollout.js';
+import { writerOf } from './rollout.js';
 import type { ChangeRow, ModelStore } from './store.js';
 
 /** Total size of the large changes that keep their values. */
@@ -26,12 +26,11 @@ export const trimSliceBytes = 2 ** 20;
 const keptValueBytesMax = 160;
 
 /** The index of the change to trim next, or undefined if none is due. */
-export function nextToTrim(store: Pick<ModelStore, 'largeChanges' | 'record'>): number | undefined {
+export function nextToTrim(store: Pick<ModelStore, 'largeChanges' | 'record' | 'records'>): number | undefined {
   const large = store.largeChanges();
   if (large.bytes <= journalBytesMax || !isGateRaised(store, 'bounded-journal')) return undefined;
   // A rollout may wait for days, and its abort needs the values that it replaced.
-  const rollout = store.record('rollout', rolloutKey);
-  const ofRollout = rollout === undefined ? [] : [rollout.id, writerOf(rollout)];
+  const ofRollout = store.records('rollout').flatMap(({ value }) => [value.id, writerOf(value)]);
   for (const { id, lastIndex, changes } of large.commands()) {
     if (ofRollout.includes(id)) continue;
     const isRecent = large.lastIndex - lastIndex < recentIndexes;

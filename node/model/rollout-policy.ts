@@ -3,7 +3,7 @@
  * across a change of leader. Only the leader knows which routers are in service, and adds that to each command.
  */
 
-import { allowanceRefusal, limitedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
+import { admissionRefusal, allowanceRefusal, limitedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
 import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
@@ -12,13 +12,13 @@ import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/wir
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { commandIdOf } from './entity-history.js';
 import { isGateRaised } from './gates.js';
-import { replaces, rolloutKey, unfinishedRollout } from './rollout.js';
+import { replaces, rolloutKey, rolloutWithId, unfinishedRollouts } from './rollout.js';
 import type { ModelStore } from './store.js';
 
 const changesKeptMax = 50;
 const overridesKeptMax = 1_000;
 
-type Records = Pick<ModelStore, 'record'>;
+type Records = Pick<ModelStore, 'record' | 'records'>;
 type Entities = Pick<ModelStore, 'get' | 'referrers'>;
 
 export function policyChanges(store: Records): readonly PolicyChange[] {
@@ -76,7 +76,14 @@ export function limitedBy(
 export function pendingWriteOf(command: EntityCommand): PendingWrite {
   const { kind, id } = subjectOf(command);
   if (command.type === 'update')
-    return { type: 'updated', kind, id, patch: command.patch, version: command.version ?? undefined };
+    return {
+      type: 'updated',
+      kind,
+      id,
+      patch: command.patch,
+      version: command.version ?? undefined,
+      changedConfigs: command.changedConfigs?.slice(),
+    };
   if (command.type === 'delete') return { type: 'deleted', kind, id, patch: {}, version: command.version ?? undefined };
   const { name, tags, spec } = command.type === 'import' ? command.entity : command;
   return { type: 'created', kind, id, patch: { name, tags, spec } };
@@ -87,14 +94,20 @@ export function allowanceAt(
   policy: RolloutPolicy,
   limit: number,
   now: number,
-  rollout = unfinishedRollout(store),
+  rollouts = unfinishedRollouts(store),
 ): Allowance {
-  const used = new Map<string, number | null>();
-  for (const [router, at] of recentlyChanged(store, policy, now)) used.set(router, at + policy.bakeMs - now);
-  const { canaries = [], stopped = [] } = rollout?.reservation ?? {};
-  const hasPassed = rollout !== null && (rollout.stage > 1 || (rollout.passed ?? 0) > 0);
-  for (const router of hasPassed ? stopped : [...canaries, ...stopped]) used.set(router, null);
-  return { limit, used: [...used].map(([router, forMs]) => ({ router, forMs })) };
+  const used = new Map<string, Allowance['used'][number]>();
+  for (const [router, at] of recentlyChanged(store, policy, now))
+    used.set(router, { router, forMs: at + policy.bakeMs - now });
+  for (const { id: rollout, reservation, stage, passed = 0 } of rollouts)
+    for (const router of reservation?.canaries ?? []) {
+      const counted = stage > 1 || passed > 0 ? used.get(router) : { router, forMs: null };
+      if (counted !== undefined) used.set(router, { ...counted, rollout });
+    }
+  for (const { id: rollout, reservation } of rollouts)
+    for (const router of reservation?.stopped ?? [])
+      used.set(router, { router, forMs: null, rollout, isStopped: true });
+  return { limit, used: [...used.values()] };
 }
 
 /** A time far in the future is from a clock that was wrong, and must not block writes until then. */
@@ -135,13 +148,12 @@ export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCom
   const { id, startedAt, reservation } = rollout;
   if (rollout.overridesPolicy) return { refusal: null, record: () => recordOverride(store, id, startedAt) };
   const policy = policyOf(store);
-  const other = unfinishedRollout(store);
-  const isNew =
-    plan !== null && (other === null || replaces(rollout, other)) && store.record('rollout', rolloutKey)?.id !== id;
-  if (!isNew || policy === null || reservation === undefined) return { refusal: null };
-  const { limit, canaries, stopped } = reservation;
+  if (plan === null || policy === null || reservation === undefined || rolloutWithId(store, id))
+    return { refusal: null };
+  const { limit, canaries } = reservation;
+  const others = unfinishedRollouts(store).filter((each) => !replaces(rollout, each));
   return {
-    refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt, null), [...canaries, ...stopped]),
+    refusal: admissionRefusal(allowanceAt(store, policy, limit, startedAt, others), reservation),
     // Otherwise a loop of failing rollouts could harm one router after another.
     record: () => recordChanged(store, policy, canaries, startedAt),
   };

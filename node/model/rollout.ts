@@ -1,6 +1,6 @@
 /**
- * The state machine's side of a staged rollout. It stores the record and the plan, allows one unfinished rollout at a
- * time, and decides which writes conflict with it.
+ * The state machine's side of a staged rollout. It stores the records and the plans, locks their entities, and decides
+ * which writes conflict with them. The leader judges whether two rollouts share a program, because only it has the reports.
  */
 
 import { readFile, verifiedBlocks } from '../../messaging/contents/read.js';
@@ -8,15 +8,27 @@ import { outlineOf, type PlanOutline } from '../../messaging/contents/stored-pla
 import { keyTags, retiredTag, revokedTag } from '../../messaging/rules/registers/revocation.js';
 import { revertIdOf } from '../../messaging/wire/identifiers.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
+import { changedConfigsBetween, setsOnly } from '../../messaging/wire/model/changed-configs.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/wire/schemas/stages.js';
+import {
+  type FailedChange,
+  isUnfinished,
+  type PlannedWrite,
+  type RolloutPlan,
+  type StagedRollout,
+  type StoredPlan,
+  unfinishedMax,
+} from '../../messaging/wire/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { setHold } from './content-holds.js';
 import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';
 
-/** The only key of the buckets `rollout` and `rolloutPlan`. */
+/**
+ * The key of a bucket with one record. In the buckets `rollout` and `rolloutPlan`, it has the rollout that has ended last, or one that
+ * has started before the gate `parallel-rollouts`. Any other has its id as its key.
+ */
 export const rolloutKey = 'current';
 
 export interface RolloutRefusal {
@@ -24,9 +36,37 @@ export interface RolloutRefusal {
   readonly message: string;
 }
 
-export function unfinishedRollout(store: Pick<ModelStore, 'record'>): StagedRollout | null {
-  const rollout = store.record('rollout', rolloutKey);
-  return rollout !== undefined && isUnfinished(rollout) ? rollout : null;
+type Records = Pick<ModelStore, 'record' | 'records'>;
+
+/** Oldest first. */
+export function unfinishedRollouts(store: Pick<ModelStore, 'records'>): readonly StagedRollout[] {
+  return store
+    .records('rollout')
+    .map(({ value }) => value)
+    .filter(isUnfinished)
+    .sort((one, other) => one.startedAt - other.startedAt);
+}
+
+export function lastEndedRollout(store: Records): StagedRollout | undefined {
+  const held = store.record('rollout', rolloutKey);
+  return held && isUnfinished(held) ? store.record('endedRollouts', rolloutKey)?.[0] : held;
+}
+
+export function rolloutWithId(store: Records, id: string): StagedRollout | undefined {
+  const found = store.record('rollout', id) ?? store.record('rollout', rolloutKey);
+  return found?.id === id ? found : store.record('endedRollouts', rolloutKey)?.find((each) => each.id === id);
+}
+
+export function storedPlanOf(store: Records, id: string): RolloutPlan | StoredPlan | undefined {
+  return store.record('rolloutPlan', keyOf(store, id));
+}
+
+export function failedChanges(store: Records): FailedChange[] | undefined {
+  return store.record('failedChanges', rolloutKey)?.slice() ?? store.record('rollout', rolloutKey)?.failures;
+}
+
+function keyOf(store: Records, id: string): string {
+  return store.record('rollout', id) === undefined && store.record('rollout', rolloutKey)?.id === id ? rolloutKey : id;
 }
 
 /**
@@ -39,44 +79,66 @@ export function writerOf({ id, state }: StagedRollout): string {
 
 /** Starts a rollout, or writes the next revision of its record. */
 export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutCommand): RolloutRefusal | undefined {
-  const stored = store.record('rollout', rolloutKey);
-  if (plan === null) {
-    if (stored?.id !== rollout.id || stored.revision + 1 !== rollout.revision)
-      return { code: 'version-mismatch', message: `the rollout of ${rollout.title} was changed in the meantime` };
-  } else {
-    if (stored?.id === rollout.id) return undefined;
-    if (stored !== undefined && isUnfinished(stored) && !replaces(rollout, stored))
-      return {
-        code: 'rollout-running',
-        message: `the rollout of ${stored.title} by ${stored.startedBy} is unfinished`,
-      };
-    const outline = 'contents' in plan ? storedOutline(store, plan.contents) : outlineOf(plan);
-    const roots = [
-      ...(outline?.pieces ?? []),
-      ...(outline?.roots ?? []),
-      ...('contents' in plan ? [plan.contents] : []),
-    ];
-    if (outline === undefined || (isGateRaised(store, 'contents') && roots.some((root) => !store.contents.row(root))))
-      return {
-        code: 'contents-missing',
-        message: `files of the rollout of ${rollout.title} are not stored in this cluster`,
-      };
-    const writes = Map.groupBy(outline.writes, entityKey);
-    const outdated = [...writes.values()].find(([first]) => first !== undefined && !isCurrent(store, first))?.[0];
-    if (outdated !== undefined)
+  if (plan !== null) return rolloutWithId(store, rollout.id) ? undefined : startRollout(store, rollout, plan);
+  const key = keyOf(store, rollout.id);
+  if (store.record('rollout', key)?.revision !== rollout.revision - 1)
+    return { code: 'version-mismatch', message: `the rollout of ${rollout.title} was changed in the meantime` };
+  if (isUnfinished(rollout)) return void store.putRecord('rollout', key, rollout);
+  remove(store, rollout);
+  const last = store.record('rollout', rolloutKey);
+  if (last === undefined || !isUnfinished(last)) store.putRecord('rollout', rolloutKey, rollout);
+  if (!isGateRaised(store, 'parallel-rollouts')) return undefined;
+  const earlier = store.record('endedRollouts', rolloutKey) ?? [];
+  store.putRecord('endedRollouts', rolloutKey, [rollout, ...earlier].slice(0, unfinishedMax));
+  store.putRecord('failedChanges', rolloutKey, rollout.failures ?? []);
+  return undefined;
+}
+
+function startRollout(
+  store: ModelStore,
+  rollout: StagedRollout,
+  plan: RolloutPlan | StoredPlan,
+): RolloutRefusal | undefined {
+  const isParallel = isGateRaised(store, 'parallel-rollouts');
+  const { others = [], replaced = [] } = Object.groupBy(unfinishedRollouts(store), (each) =>
+    replaces(rollout, each) ? 'replaced' : 'others',
+  );
+  const outdated = others.find(({ id }) => id === rollout.replaced?.id);
+  const blocking = outdated ?? others[isParallel ? unfinishedMax - 1 : 0];
+  if (blocking !== undefined)
+    return {
+      code: 'rollout-running',
+      message: `the rollout of ${blocking.title} by ${blocking.startedBy} is unfinished`,
+    };
+  const outline = 'contents' in plan ? storedOutline(store, plan.contents) : outlineOf(plan);
+  const roots = [...(outline?.pieces ?? []), ...(outline?.roots ?? []), ...('contents' in plan ? [plan.contents] : [])];
+  if (outline === undefined || (isGateRaised(store, 'contents') && roots.some((root) => !store.contents.row(root))))
+    return {
+      code: 'contents-missing',
+      message: `files of the rollout of ${rollout.title} are not stored in this cluster`,
+    };
+  const writes = Map.groupBy(outline.writes, entityKey);
+  const partIn = ([first, second]: PlanOutline['writes']) => (second ? null : (first?.changedConfigs ?? null));
+  for (const [key, own] of writes) {
+    const [first] = own;
+    if (first === undefined) continue;
+    const holder = others.length > 0 && holderAgainst(store, others, key, partIn(own));
+    if (holder) return lockedBy(holder, first);
+    if (!isCurrent(store, first))
       return {
         code: 'version-mismatch',
-        message: `the ${outdated.kind} ${outdated.id} was changed after the rollout was planned`,
+        message: `the ${first.kind} ${first.id} was changed after the rollout was planned`,
       };
-    setHold(store.contents, { holder: 'rollout', id: rollout.id, roots });
-    unlock(store);
-    store.putRecord('rolloutPlan', rolloutKey, plan);
-    for (const [key, own] of writes) store.putRecord('rolloutLock', key, { shared: own.some(({ shared }) => shared) });
   }
-  store.putRecord('rollout', rolloutKey, rollout);
-  if (isUnfinished(rollout)) return undefined;
-  store.deleteRecord('rolloutPlan', rolloutKey);
-  unlock(store);
+  setHold(store.contents, { holder: 'rollout', id: rollout.id, roots });
+  for (const each of replaced) remove(store, each);
+  for (const [key, own] of writes) {
+    const holders = isParallel && { ...store.record('rolloutLock', key)?.holders, [rollout.id]: partIn(own) };
+    store.putRecord('rolloutLock', key, { shared: own.some(({ shared }) => shared), ...(holders && { holders }) });
+  }
+  store.putRecord('rolloutPlan', isParallel ? rollout.id : rolloutKey, plan);
+  store.putRecord('rollout', isParallel ? rollout.id : rolloutKey, rollout);
+  if (isParallel) store.putRecord('failedChanges', rolloutKey, rollout.failures ?? []);
   return undefined;
 }
 
@@ -85,9 +147,41 @@ export function replaces({ replaced }: StagedRollout, { id, revision }: StagedRo
   return replaced?.id === id && replaced.revision === revision;
 }
 
-function unlock(store: ModelStore): void {
-  for (const { key } of store.records('rolloutLock')) store.deleteRecord('rolloutLock', key);
+function remove(store: ModelStore, { id }: StagedRollout): void {
+  const own = keyOf(store, id);
+  store.deleteRecord('rollout', own);
+  store.deleteRecord('rolloutPlan', own);
+  for (const { key, value } of store.records('rolloutLock')) {
+    if (value.holders ? !Object.hasOwn(value.holders, id) : own !== rolloutKey) continue;
+    const { [id]: _released, ...holders } = value.holders ?? {};
+    if (Object.keys(holders).length === 0) store.deleteRecord('rolloutLock', key);
+    else store.putRecord('rolloutLock', key, { ...value, holders });
+  }
 }
+
+/**
+ * The one of these rollouts whose lock is in the way of a write.
+ * @param part the references that the write changes, or null if it changes anything else
+ */
+function holderAgainst(
+  store: Pick<ModelStore, 'record'>,
+  rollouts: readonly StagedRollout[],
+  key: string,
+  part: readonly string[] | null,
+): StagedRollout | undefined {
+  const lock = store.record('rolloutLock', key);
+  if (lock === undefined) return undefined;
+  const holders = lock.holders ?? { [store.record('rollout', rolloutKey)?.id ?? '']: null };
+  return rollouts.find(({ id }) => {
+    const held = holders[id];
+    return held !== undefined && (held === null || part === null || held.some((config) => part.includes(config)));
+  });
+}
+
+const lockedBy = ({ startedBy }: StagedRollout, { kind, id }: Pick<Entity, 'kind' | 'id'>): RolloutRefusal => ({
+  code: 'rollout-running',
+  message: `the ${kind} ${id} is part of an unfinished rollout by ${startedBy}`,
+});
 
 /** The leader has validated it. Undefined if it has been freed since. */
 function storedOutline({ contents }: ModelStore, root: string): PlanOutline | undefined {
@@ -99,15 +193,15 @@ function isCurrent(store: ModelStore, { kind, id, version }: Pick<PlannedWrite, 
   return store.get(kind, id)?.version === version;
 }
 
-/** Returns the refusal of a write that conflicts with the unfinished rollout, or that belongs to one that has ended. */
+/** Returns the refusal of a write that conflicts with an unfinished rollout, or that belongs to one that has ended. */
 export function rolloutConflict(
   store: Pick<ModelStore, 'record' | 'get'>,
-  rollout: StagedRollout | null,
+  rollouts: readonly StagedRollout[],
   command: EntityCommand,
 ): RolloutRefusal | undefined {
   const subject = subjectOf(command);
   if (command.rollout !== undefined) {
-    if (rollout !== null && writerOf(rollout) === command.rollout) return undefined;
+    if (rollouts.some((each) => writerOf(each) === command.rollout)) return undefined;
     return { code: 'version-mismatch', message: 'the rollout was ended in the meantime' };
   }
   // Only the undo of a single write of a past rollout can set this field. No command would ever remove it again.
@@ -116,22 +210,22 @@ export function rolloutConflict(
       code: 'invalid-entity',
       message: `the config ${subject.id} cannot return to the middle of a rollout; undo the whole rollout instead`,
     };
-  if (rollout === null || changesKeys(command)) return undefined;
+  if (rollouts.length === 0 || changesKeys(command)) return undefined;
+  const held = store.get(subject.kind, subject.id);
+  const [had, wanted] = [held ?? { spec: {} }, { spec: subject.spec ?? {} }];
+  const isPart = command.type === 'update' && setsOnly(command.patch, 'configs');
+  const own = holderAgainst(store, rollouts, entityKey(subject), isPart ? changedConfigsBetween(had, wanted) : null);
   // A new reference to a config without stable data would give the change to a router outside the stages.
-  const spread = configIdsOf({ spec: subject.spec ?? {} })
-    .filter((id) => !configIdsOf(store.get(subject.kind, subject.id) ?? { spec: {} }).includes(id))
+  const spread = configIdsOf(wanted)
+    .filter((id) => !configIdsOf(had).includes(id))
     .map((id) => ({ kind: 'config', id }))
     .find((config) => store.record('rolloutLock', entityKey(config))?.shared === false);
-  const locked = store.record('rolloutLock', entityKey(subject)) === undefined ? spread : subject;
-  if (locked === undefined) return undefined;
-  const held = store.get(subject.kind, subject.id);
-  const isFirstConfig = locked === spread && configIdsOf(held ?? { spec: {} }).length === 0;
+  const holder = own ?? (spread && holderAgainst(store, rollouts, entityKey(spread), null));
+  if (holder === undefined) return undefined;
+  const isFirstConfig = own === undefined && configIdsOf(had).length === 0;
   const cannotWait = subject.kind === 'router' && (isFirstConfig || retires(command, held));
   if (cannotWait && isGateRaised(store, 'rollout-policy')) return undefined;
-  return {
-    code: 'rollout-running',
-    message: `the ${locked.kind} ${locked.id} is part of an unfinished rollout by ${rollout.startedBy}`,
-  };
+  return lockedBy(holder, own === undefined && spread ? spread : subject);
 }
 
 /** The enrolment and the revocation of a router must never wait for a rollout. */

@@ -20,7 +20,7 @@ import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js'
 import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
 import type { EntityDifference } from '../../messaging/wire/schemas/router.js';
-import type { RolloutPlan, StagedRollout, StoredPlan } from '../../messaging/wire/schemas/stages.js';
+import type { FailedChange, RolloutPlan, StagedRollout, StoredPlan } from '../../messaging/wire/schemas/stages.js';
 import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { Configuration } from '../raft/index.js';
 import type { ContentStore } from './content-store.js';
@@ -238,12 +238,16 @@ export interface RecordTypes {
   readonly historyRange: HistoryRange;
   /** The number of the last range that was pruned. */
   readonly historyPruned: { readonly through: number };
-  /** The current or most recent staged rollout: see `rollout.ts`. */
+  /** The unfinished rollouts, and the last that has ended: see `rollout.ts`. */
   readonly rollout: StagedRollout;
   /** The plan of an unfinished rollout. It is stored apart from the record, which is read far more often. */
   readonly rolloutPlan: RolloutPlan | StoredPlan;
-  /** Keyed by `KIND/ID` of each entity in that plan. `shared` is as in the plan. */
-  readonly rolloutLock: { readonly shared: boolean };
+  /** Keyed by `KIND/ID` of each entity in such a plan. */
+  readonly rolloutLock: RolloutLock;
+  /** The last rollouts that have ended, newest first. Their commands may still ask for the outcome. */
+  readonly endedRollouts: readonly StagedRollout[];
+  /** The `failures` of the rollout that has started or ended last. */
+  readonly failedChanges: readonly FailedChange[];
   /** See `rollout-policy.ts`. */
   readonly rolloutPolicy: RolloutPolicy;
   /** The most recent changes of the rollout policy, newest first. */
@@ -255,6 +259,17 @@ export interface RecordTypes {
   /** Keyed by the id of a router that was disabled when it was deleted. */
   readonly deletedRouter: Record<string, never>;
 }
+
+export interface RolloutLock {
+  /** As in the plan. */
+  readonly shared: boolean;
+  /**
+   * By the id of each rollout that holds the lock: the references that it changes if the entity is a router, or null if it holds
+   * the whole entity. Absent before the gate `parallel-rollouts`.
+   */
+  readonly holders?: Readonly<Record<string, readonly string[] | null>>;
+}
+
 export type RecordBucket = keyof RecordTypes;
 
 export interface ListOptions {

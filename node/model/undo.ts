@@ -4,6 +4,7 @@
  */
 
 import { type Content, patchBetween, patched } from '../../messaging/rules/model/patch.js';
+import { changedConfigsBetween, patchFor } from '../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../messaging/wire/model/entity-hash.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
@@ -107,6 +108,9 @@ export function isInverse(row: ChangeRow, { kind, id, before, after, last }: Net
   if (row.entity.kind !== kind || row.entity.id !== id || row.index <= last.index || before === undefined) return false;
   if (before === null || row.type === 'deleted') return before === null && row.type === 'deleted';
   const restored = contentOf(row.entity);
-  const expected = row.type === 'created' || after === null ? before : patched(restored, patchBetween(after, before));
+  if (row.type === 'created' || after === null) return canonicalJson(restored) === canonicalJson(before);
+  // The undo of a rollout leaves the references that another has changed.
+  const inverse = { patch: patchBetween(after, before), changedConfigs: changedConfigsBetween(after, before) };
+  const expected = patched(restored, patchFor(restored, inverse));
   return canonicalJson(restored) === canonicalJson(expected);
 }

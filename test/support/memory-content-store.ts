@@ -50,8 +50,8 @@ export class MemoryContentStore implements ContentStore {
     return [...this.#holds.values()].sort((one, other) => one.sequence - other.sequence).map(({ hold }) => hold);
   }
 
-  oldestHold(holder: Hold['holder'], except?: string): Hold | undefined {
-    return this.holds().find((hold) => hold.holder === holder && (except === undefined || !hold.id.startsWith(except)));
+  oldestHold(holder: Hold['holder'], except: readonly string[] = []): Hold | undefined {
+    return this.holds().find((hold) => hold.holder === holder && !except.some((id) => hold.id.startsWith(id)));
   }
 }
 

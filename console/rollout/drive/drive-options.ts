@@ -7,12 +7,16 @@ export type DriveEvent =
   | { readonly type: 'return'; readonly routers: readonly string[] }
   | { readonly type: 'return-failed'; readonly routers: readonly string[] }
   | { readonly type: 'roll-call' }
+  | { readonly type: 'held'; readonly by: string }
   | { readonly type: 'stage'; readonly rollout: StagedRollout }
   | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }
   | { readonly type: 'canaries'; readonly routers: readonly string[] }
   | { readonly type: 'failed'; readonly reason: string };
 
-export type DriveSettings = Readonly<Partial<NonNullable<StagedRollout['drive']>>>;
+export interface DriveSettings extends Readonly<Partial<NonNullable<StagedRollout['drive']>>> {
+  /** Set if another command has begun the rollout. It keeps that command's pause, and is only followed while it has a driver. */
+  readonly isGuest?: boolean | undefined;
+}
 
 export interface DriveOptions extends ReportPolling, DriveSettings {
   readonly timeoutMs: number;

@@ -22,10 +22,15 @@ export const stageTimeoutDefaultMs = 120_000;
  */
 export async function driveRollout(
   client: ApiClient,
-  given: StagedRollout,
-  options: DriveOptions,
+  found: StagedRollout,
+  asked: DriveOptions,
 ): Promise<StagedRollout> {
+  const untilStage = asked.isGuest ? (found.drive?.untilStage ?? asked.untilStage) : asked.untilStage;
+  const options = { ...asked, untilStage, isGuest: false };
   try {
+    const isFollowed = asked.isGuest && !asked.detach && found.halted === undefined;
+    const given = isFollowed ? await followLeader(client, found, { ...options, isGuest: true }) : found;
+    if (isFollowed && isPaused(given)) return given;
     const rollout = given.state === 'running' ? await advanceOrUndo(client, given, options) : given;
     if (rollout.state === 'running') return options.detach ? rollout : await followLeader(client, rollout, options);
     return isUnfinished(rollout) ? await undo(client, rollout, options) : rollout;
@@ -64,29 +69,33 @@ export async function followLeader(
   begun: StagedRollout,
   options: DriveOptions,
 ): Promise<StagedRollout> {
-  const { signal, onEvent, detach, untilStage = Infinity } = options;
+  const { signal, onEvent, detach, isGuest, untilStage = Infinity } = options;
+  let isDriven = true;
   const isOver = (now: StagedRollout): boolean => !isUnfinished(now) || (isPaused(now) && now.stage >= untilStage);
   let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
   if (isReturning(begun)) onEvent?.({ type: 'return', routers: begun.returning });
   // The leader may still be finding out which routers of the first stage are alive.
   else onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
-  while (!isOver(known)) {
+  while (!isOver(known) && (isDriven || !isGuest)) {
     // The pauses start short again after each step, and when the bake time is over.
     let wasBaking = false;
     known = await pollReports<StagedRollout>(
       async () => {
-        const { rollout, progress } = await client.request(
+        const { rollout, progress, driven } = await client.request(
           'rollout.get',
-          { drives: !detach },
+          { id: begun.id, drives: !detach && !isGuest },
           { signal, timeoutMs: requestTimeoutMs },
         );
         signal.throwIfAborted();
         if (rollout?.id !== begun.id) throw endedElsewhereError();
         refuseHalted(rollout);
+        isDriven = driven;
+        if (isGuest && !driven && isUnfinished(rollout)) return { result: rollout };
         const events = eventsBetween(known, rollout);
         for (const event of events) onEvent?.(event);
         if (events.length > 0 || isOver(rollout) || (wasBaking && !progress?.bakeLeftMs)) return { result: rollout };
-        if (progress !== null) onEvent?.({ type: 'progress', rollout, progress });
+        if (rollout.heldBy !== undefined) onEvent?.({ type: 'held', by: rollout.heldBy });
+        else if (progress !== null) onEvent?.({ type: 'progress', rollout, progress });
         wasBaking = progress?.state === 'baking' && progress.bakeLeftMs > 0;
         return wasBaking ? { dueInMs: progress?.bakeLeftMs ?? 0, isIdle: true } : { dueInMs: Infinity };
       },

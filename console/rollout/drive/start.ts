@@ -1,37 +1,17 @@
-/** Finds an unfinished rollout, and starts a new one. */
+/** Starts a rollout. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { buildPlan, outlineOf } from '../../../messaging/contents/stored-plan.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { newRequestId, rolloutIdFor } from '../../../messaging/wire/identifiers.js';
 import type { ApiParams } from '../../../messaging/wire/schemas/api.js';
-import {
-  inlinePlanBytesMax,
-  isUnfinished,
-  type RolloutView,
-  type StagedRollout,
-} from '../../../messaging/wire/schemas/stages.js';
+import { inlinePlanBytesMax, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { addBlock } from '../../contents/known.js';
 import { upload } from '../../contents/upload.js';
 import type { Step } from '../../model-access/step.js';
 import { plural } from '../../presentation/format.js';
 import type { StagePlan } from '../plan/stage-plan.js';
-
-export interface UnfinishedRollout
-  extends Required<Pick<RolloutView, 'details'>>,
-    Pick<RolloutView, 'stalled' | 'progress'> {
-  readonly rollout: StagedRollout;
-}
-
-/** Requests the rollout only if the leader's status shows one, which saves a request. */
-export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
-  if (leader.rollout === undefined) return null;
-  const { rollout, details, stalled, progress } = await client.request('rollout.get', { details: true });
-  return rollout !== null && details !== undefined && isUnfinished(rollout)
-    ? { rollout, details, stalled, progress }
-    : null;
-}
 
 interface PlannedRollout
   extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'> {
@@ -67,6 +47,6 @@ export async function completedUnder(
   requestId: string | undefined,
 ): Promise<StagedRollout | null> {
   if (requestId === undefined || lastRollout === undefined) return null;
-  const { rollout } = await client.request('rollout.get', {});
+  const { rollout } = await client.request('rollout.get', { id: lastRollout.id });
   return rollout?.state === 'completed' && rollout.id === rolloutIdFor(requestId, rollout.id) ? rollout : null;
 }

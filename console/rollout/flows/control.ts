@@ -17,11 +17,13 @@ import {
   type RolloutView,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
+import { rolloutsOf } from '../../../messaging/wire/schemas/status.js';
 import { plural } from '../../presentation/format.js';
 import { messageText } from '../../presentation/past-changes.js';
 import {
   bakeText,
   causeText,
+  heldText,
   indirectHarmWarnings,
   pausedText,
   progressText,
@@ -37,21 +39,22 @@ import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/conf
 import { type CommandContext, type ExitCode, inTarget } from '../../terminal/context.js';
 import { watch } from '../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive/drive-options.js';
-import type { UnfinishedRollout } from '../drive/start.js';
+import { chosenRollout, type UnfinishedRollout } from '../drive/unfinished.js';
 import { followUndo, judgeRollout, printCompleted, rolloutCommand } from './follow.js';
 import { prepareWait, undoAdvice, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
   context: CommandContext,
-  given: ClientSettings & Omit<ConfirmFlags, 'dryRun'> & { readonly waitTimeoutMs?: number },
+  given: ClientSettings &
+    Omit<ConfirmFlags, 'dryRun'> & { readonly waitTimeoutMs?: number; readonly name?: string | undefined },
   { client, connection }: Session,
 ): Promise<void> {
-  const { rollout: found, progress } = await unfinished(client);
+  const { rollout: found, progress } = await unfinished(client, given.name);
   const { id, title, stage, stages } = found;
   refuseWrongName(given.understood, given.cluster);
   const unlessFailing = given.understood === undefined;
   const refuse = (error: unknown): never => {
-    throw withPromoteRemedy(context, given.cluster, error);
+    throw withPromoteRemedy(context, given.cluster, found, error);
   };
   const refusal = promotionRefusal({ rollout: found, progress });
   if (unlessFailing && refusal !== null) refuse(refusal);
@@ -76,9 +79,13 @@ export async function confirmAndPromote(
   printCompleted(context, { rollout, routers: judged?.routers, isConfirmed: judged?.isConfirmed === true });
 }
 
-export async function abortAndFollow(context: CommandContext, client: ApiClient): Promise<ExitCode> {
+export async function abortAndFollow(
+  context: CommandContext,
+  client: ApiClient,
+  name: string | undefined,
+): Promise<ExitCode> {
   const { out } = context;
-  const { rollout: found, details } = await unfinished(client);
+  const { rollout: found, details } = await unfinished(client, name);
   const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
   if (rollout.state === 'completed')
     throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
@@ -95,24 +102,30 @@ export async function abortAndFollow(context: CommandContext, client: ApiClient)
 }
 
 /** Adds the commands of the shell to the refusal of a promotion. Returns other errors unchanged. */
-function withPromoteRemedy(context: CommandContext, cluster: string, error: unknown): unknown {
+function withPromoteRemedy(context: CommandContext, cluster: string, rollout: StagedRollout, error: unknown): unknown {
   const { code, message } = toQuorateError(error);
   if (code === 'policy-violation')
     return new QuorateError('policy-violation', message, {
-      remedy: `Nothing was changed. Continue with \`${rolloutCommand(context, 'resume')}\`. In an emergency, add ${shellOption('i-understand', cluster)}.`,
+      remedy: `Nothing was changed. Continue with \`${rolloutCommand(context, 'resume', rollout)}\`. In an emergency, add ${shellOption('i-understand', cluster)}.`,
     });
   if (code !== 'check-failed') return error;
   return new QuorateError('check-failed', clean(message), {
-    remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', cluster)}.`,
+    remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort', rollout)}\`. To give the change to all routers anyway, add ${shellOption('i-understand', cluster)}.`,
   });
 }
 
 /** @throws QuorateError `rollout-failed` unless the rollout is completed or paused; see also {@link judgeRollout} */
-export async function watchRollout(context: CommandContext, client: ApiClient): Promise<void> {
+export async function watchRollout(
+  context: CommandContext,
+  client: ApiClient,
+  name: string | undefined,
+): Promise<void> {
   const { out, signal } = context;
   let followed: StagedRollout | undefined;
   const show = async () => {
-    const view = await client.request('rollout.get', { details: true }, followed && { timeoutMs: requestTimeoutMs });
+    const view = await (followed
+      ? client.request('rollout.get', { id: followed.id, details: true }, { timeoutMs: requestTimeoutMs })
+      : chosenRollout(client, name));
     if (followed !== undefined && view.rollout?.id !== followed.id) throw endedElsewhereError();
     followed = view.rollout ?? undefined;
     const isWaiting = followed !== undefined && isPaused(followed) && view.progress?.state !== 'failed';
@@ -129,19 +142,37 @@ export async function watchRollout(context: CommandContext, client: ApiClient): 
   if (followed !== undefined) await judgeRollout(context, client, { rollout: followed, routers: undefined });
 }
 
-export async function unfinished(client: ApiClient): Promise<UnfinishedRollout> {
-  const { rollout, details, progress } = await client.request('rollout.get', { details: true });
-  if (rollout !== null && details !== undefined) return { rollout, details, progress };
+export async function unfinished(client: ApiClient, name: string | undefined): Promise<UnfinishedRollout> {
+  const { rollout, details, progress, driven } = await chosenRollout(client, name);
+  if (rollout !== null && details !== undefined) return { rollout, details, progress, driven };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
   throw new QuorateError('not-found', `there is no unfinished rollout${last}`, {
     remedy: 'Past changes are listed by `quorate model history`.',
   });
 }
 
+/** Without a name, this shows all unfinished rollouts. The JSON then has the keys of the oldest, and lists all. */
+export async function showRollouts(
+  context: CommandContext,
+  client: ApiClient,
+  name: string | undefined,
+): Promise<void> {
+  const read = async (): Promise<readonly RolloutView[]> => {
+    const all = name === undefined ? rolloutsOf(await client.request('status.get', {}, { node: 'leader' })) : [];
+    if (all.length < 2) return [await chosenRollout(client, name)];
+    return Promise.all(all.map(({ id }) => client.request('rollout.get', { id, details: true })));
+  };
+  const views = await context.out.during('Asking the leader', read());
+  context.out.result({ ...views[0], ...(views.length > 1 && { rollouts: views }) }, () =>
+    views.flatMap((view, at) => [...(at > 0 ? [''] : []), ...statusLines(context, view)]),
+  );
+}
+
 export function statusLines(context: CommandContext, view: RolloutView): readonly string[] {
   const [head = '', ...rest] = rolloutLines(context, view);
   const message = view.rollout?.message === undefined ? [] : [`  Message: ${messageText(view.rollout).trimEnd()}`];
-  return [head, ...message, ...rest];
+  const name = view.rollout?.name === undefined ? [] : [`  Name: ${clean(view.rollout.name)}`];
+  return [head, ...name, ...message, ...rest];
 }
 
 function rolloutLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {
@@ -175,10 +206,14 @@ function rolloutLines(context: CommandContext, { rollout, driven, progress, deta
     ...rows,
     ...(isReturning(rollout) ? [`  ${returnText(rollout.returning)}`] : []),
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
+    ...(rollout.heldBy === undefined ? [] : [`  ${clean(heldText(rollout.heldBy))}`]),
     ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
-    ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume')}`] : []),
+    ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume', rollout)}`] : []),
     ...(driven
       ? []
-      : ['No command is driving it. Run one of these:', ...verbs.map((verb) => `  ${rolloutCommand(context, verb)}`)]),
+      : [
+          'No command is driving it. Run one of these:',
+          ...verbs.map((verb) => `  ${rolloutCommand(context, verb, rollout)}`),
+        ]),
   ];
 }

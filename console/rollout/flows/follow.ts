@@ -9,6 +9,7 @@ import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../
 import { plural } from '../../presentation/format.js';
 import {
   causeText,
+  heldText,
   progressText,
   returnText,
   rollCallText,
@@ -21,7 +22,7 @@ import { type CommandContext, followUp, inTarget } from '../../terminal/context.
 import { StatusLine } from '../../terminal/progress.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive/drive.js';
 import { followWrite } from '../drive/follow-write.js';
-import type { UnfinishedRollout } from '../drive/start.js';
+import type { UnfinishedRollout } from '../drive/unfinished.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
 import { type Awaited, reportOnInterrupt, undoAdvice, waitForRouters } from './wait.js';
 
@@ -42,8 +43,12 @@ export interface JudgedRollout extends CompletedRollout {
 const restoredMaxMs = 20_000;
 
 /** Returns a command of the group `rollout` that reaches the same cluster. */
-export function rolloutCommand(context: Pick<CommandContext, 'out' | 'target'>, verb: string): string {
-  return followUp(context, `rollout ${verb}`);
+export function rolloutCommand(
+  context: Pick<CommandContext, 'out' | 'target'>,
+  verb: string,
+  { name }: Pick<StagedRollout, 'name'> = {},
+): string {
+  return followUp(context, `rollout ${verb}`, name);
 }
 
 /**
@@ -55,7 +60,7 @@ export async function followRollout(
   context: Context,
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
-  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage }: DriveSettings,
+  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage, isGuest }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
   const line = new StatusLine(out);
@@ -70,6 +75,8 @@ export async function followRollout(
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
     } else if (event.type === 'roll-call') {
       print(`  ${rollCallText}`);
+    } else if (event.type === 'held') {
+      line.showText(clean(heldText(event.by)));
     } else if (event.type === 'return') {
       print(`  ${returnText(event.routers)}`);
     } else if (event.type === 'return-failed') {
@@ -88,9 +95,9 @@ export async function followRollout(
       print(`  ${mark} ${clean(outcomeText(event.progress.routers))}`);
     } else line.showText(progressText(event.progress));
   };
-  const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
+  const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume', rollout)}\`, or undo it with \`${rolloutCommand(context, 'abort', rollout)}\`.`;
   const ended = await reportOnInterrupt(context, 'the rollout stays where it is', remedy, () =>
-    driveRollout(client, rollout, { timeoutMs, detach, untilStage, signal, onEvent }),
+    driveRollout(client, rollout, { timeoutMs, detach, untilStage, isGuest, signal, onEvent }),
   )
     .catch((error: unknown) => {
       const { code, message } = toQuorateError(error);
@@ -209,8 +216,8 @@ export function printCompleted(
     const what = `The rollout of ${clean(title)}`;
     return out.print(
       isPaused(rollout)
-        ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume')}`
-        : `  ${what} continues on the leader${inTarget(context)}\n  Follow it: ${rolloutCommand(context, 'status --watch')}`,
+        ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume', rollout)}`
+        : `  ${what} continues on the leader${inTarget(context)}\n  Follow it: ${rolloutCommand(context, 'status --watch', rollout)}`,
     );
   }
   out.print(
@@ -223,11 +230,13 @@ export function printCompleted(
 export function continueRollout(
   context: Context,
   client: ApiClient,
-  { rollout, details }: UnfinishedRollout,
+  { rollout, details, driven }: UnfinishedRollout,
   settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
   if (!isPaused(rollout))
-    context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
+    context.out.note(
+      `${settings.isGuest && driven ? 'Following' : 'Continuing'} the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`,
+    );
   return followRollout(context, client, { rollout, stages: details.stages }, settings);
 }

@@ -27,12 +27,12 @@ interface RouterFacts {
 /** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
 export function bestFirst(
   ids: readonly string[],
-  { after, policy, spread = '', repeated, replacement }: FleetChange & History,
+  { after, policy, spread = '', repeated, replacement, tested = new Set() }: FleetChange & History,
   { effects, trials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
   // A router that already counts against the policy can be the canary again without a wait.
-  const counted = new Set(policy?.allowance.used.map(({ router }) => router));
+  const counted = new Set(policy?.allowance.used.flatMap(({ router, rollout }) => (rollout ? [] : router)));
   const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
   const lacksHandler = (id: string): boolean =>
     policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
@@ -40,13 +40,18 @@ export function bestFirst(
     Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), effects.get(id)?.changedTypes ?? []));
   const testsNothing = uncheckedRouters(trials);
   const testsPart = new Set(trials.flatMap(({ router, evidence }) => (evidence === 'counts' ? [] : router)));
+  const groupOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, spread) ?? '';
+  const testedGroups = new Set(tested.values().map(groupOf).filter(Boolean));
+  // A stage would have to wait if another rollout were testing the rest of its group.
+  const sharingOf = (id: string): number => (tested.has(id) ? 1 : 2 * Number(testedGroups.has(groupOf(id))));
   // From the weightiest criterion to the least.
   const rankOf = (id: string): number =>
-    12 * Number(testsNothing.has(id)) + 4 * troubleOf(id) + 2 * Number(testsPart.has(id)) + Number(lacksHandler(id));
-  const ranked = Map.groupBy(
-    interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
-    rankOf,
-  );
+    36 * Number(testsNothing.has(id)) +
+    12 * troubleOf(id) +
+    6 * Number(testsPart.has(id)) +
+    3 * Number(lacksHandler(id)) +
+    sharingOf(id);
+  const ranked = Map.groupBy(interleaved(preferred, groupOf), rankOf);
   const best = [...ranked].sort(([one], [other]) => one - other).flatMap(([, same]) => interleaved(same, sharedOf));
   const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
   const reached = new Set(replacement?.reached);

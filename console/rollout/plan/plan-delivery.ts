@@ -4,6 +4,7 @@
  */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { overlapError } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { isDisabledRouter, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
@@ -16,7 +17,6 @@ import {
 } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
-import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
@@ -24,13 +24,14 @@ import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { settledRouters } from '../../model-access/read-routers.js';
 import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
-import { type UnfinishedRollout, unfinishedRollout } from '../drive/start.js';
+import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';
 import { blindSpotWarnings } from './blind-spots.js';
 import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
 import type { Change } from './edit-plan.js';
+import { lockRefusal, startRefusal } from './in-the-way.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
-import { conflictError, firstConfigsError, nounOf } from './refusal-text.js';
+import { firstConfigsError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
 import { fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
@@ -43,7 +44,7 @@ export interface RolloutState {
   /** Null if there is none, or if the write overrides it. */
   readonly policy: CurrentPolicy | null;
   readonly isOverride: boolean;
-  readonly unfinished: UnfinishedRollout | null;
+  readonly unfinished: readonly UnfinishedRollout[];
 }
 
 /** Requests the policy and the rollout only if the leader's status shows them, which saves requests. */
@@ -57,7 +58,7 @@ export async function readRolloutState(
   const view =
     leader.rolloutPolicy == null || isOverride ? null : await client.request('rollout.get', { policy: true });
   const policy = view?.policy?.current ?? null;
-  return { client, leader, policy, isOverride, unfinished: await unfinishedRollout(client, leader) };
+  return { client, leader, policy, isOverride, unfinished: await unfinishedRollouts(client, leader) };
 }
 
 export interface Staging extends DriveSettings {
@@ -117,10 +118,10 @@ export async function planDelivery(
   const { client } = state;
   const { staging } = options;
   const { replacement } = change;
-  const { policy, unfinished } = replacement === undefined ? state : withoutRollout(state);
-  const locked = new Set(unfinished?.details.entities);
-  const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
-  if (unfinished !== null && conflict !== undefined) return refused(conflictError(unfinished.rollout, conflict));
+  const replaced = state.unfinished.find(({ rollout }) => rollout.id === replacement?.replaces);
+  const { policy, unfinished } = withoutRollouts(state, replaced ? [replaced] : []);
+  const locked = lockRefusal(unfinished, change);
+  if (locked !== null) return refused(locked);
   const lost = lostServices(change.before, change.after);
   const withLoss = (plan: Delivery): Delivery =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
@@ -130,7 +131,11 @@ export async function planDelivery(
     return withLoss(await planAtOnce(state, change, options));
 
   const routers = withDisabledRefused(await settledRouters(client), change);
-  const fleet = { ...change, ...staging, routers };
+  const blocked = startRefusal(unfinished, change, routers, state.leader.gates.includes('parallel-rollouts'));
+  const tested = new Set(
+    unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
+  );
+  const fleet = { ...change, ...staging, routers, tested };
   const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
   const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
   const input = {
@@ -142,7 +147,7 @@ export async function planDelivery(
   };
   const isWanted = isFlexible
     ? hasTester(fleet)
-    : policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
+    : policy === null || replacement !== undefined || usesStages(input, { isBlocked: blocked !== null });
   // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
   const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
   if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
@@ -153,9 +158,9 @@ export async function planDelivery(
   try {
     const attempt = { ...input, failures, holders: replacement?.holders };
     const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
-    if (planned === null && replacement && state.unfinished) throw conflictError(state.unfinished.rollout);
+    if (planned === null && replaced) throw overlapError(replaced.rollout);
     if (planned !== null) {
-      if (unfinished !== null) throw conflictError(unfinished.rollout);
+      if (blocked !== null) throw blocked;
       const staged = {
         ...staging,
         steps: change.steps,
@@ -192,10 +197,15 @@ function withDisabledRefused(routers: readonly RouterView[], { before }: Change)
   return routers.map((view) => (!view.online && isDisabledRouter(held.get(view.id)) ? { ...view, refused } : view));
 }
 
-/** A rollout that is replaced no longer locks its entities, or reserves routers. */
-function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' | 'unfinished'> {
-  const used = policy?.allowance.used.filter(({ forMs }) => forMs !== null) ?? [];
-  return { unfinished: null, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
+/** The state as if these rollouts had ended, so that they neither lock entities nor reserve routers. */
+export function withoutRollouts(state: RolloutState, ended: readonly UnfinishedRollout[]): RolloutState {
+  const { policy } = state;
+  const unfinished = state.unfinished.filter((each) => !ended.includes(each));
+  const isOf = (id: string | undefined) => ended.some(({ rollout }) => rollout.id === id || unfinished.length === 0);
+  const used = (policy?.allowance.used ?? []).flatMap((each) =>
+    isOf(each.rollout) ? (each.forMs === null ? [] : { router: each.router, forMs: each.forMs }) : each,
+  );
+  return { ...state, unfinished, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
 }
 
 const unstageableCodes = ['check-failed', 'too-large', 'rollout-running'];

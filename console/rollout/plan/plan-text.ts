@@ -3,6 +3,7 @@
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { exposedTo, repetitionText } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { formatCount, plural } from '../../presentation/format.js';
 import { bakeText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
@@ -52,10 +53,15 @@ export function stageLines({ staged }: Delivery): readonly string[] {
 }
 
 /** The keys that a plan adds to the JSON of a dry run. */
-export function planJson({ staged, lostServices }: Delivery): Record<string, unknown> {
+export function planJson({
+  staged,
+  lostServices,
+  blockedBy,
+}: Delivery & { readonly blockedBy?: QuorateError }): Record<string, unknown> {
   return {
     stages: staged?.planned.plan.stages.map((routers) => ({ routers })),
     unstaged: staged?.planned.unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
     lostServices,
+    blockedBy: blockedBy?.toWire(),
   };
 }

@@ -4,6 +4,7 @@ import { routerEffects } from '../../../messaging/rules/rollout/router-effects.j
 import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rules/rollout-policy/admission.js';
 import {
   type AffectedRouters,
+  admissionRefusal,
   affectedRouters,
   allowanceRefusal,
   isInService,
@@ -45,11 +46,11 @@ export function impactOf({ before, after, routers, policy }: Omit<FleetChange, '
 
 /**
  * Whether a change is rolled out under a policy. If not, it is written at once or refused. A change within the allowance
- * does not wait for another rollout, or for a router that can confirm a stage.
+ * does not wait for a rollout that is in its way, or for a router that can confirm a stage.
  */
 export function usesStages(
   change: FleetChange & { readonly isOptional?: boolean },
-  { rollout }: { readonly rollout?: object },
+  { isBlocked }: { readonly isBlocked?: boolean },
 ): boolean {
   const { changed, refusal, isStageable } = impactOf(change);
   if (refusal !== null) return isStageable;
@@ -60,7 +61,7 @@ export function usesStages(
       : mayServeByHand(view, effects.get(view.id)?.changedTypes ?? []),
   );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
-  return rollout === undefined && able.some(({ online }) => online);
+  return !isBlocked && able.some(({ online }) => online);
 }
 
 /** The leader allows a router's first config at once. The commands do not, because it may replace files written by hand. */
@@ -94,7 +95,7 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
   if (!policy) return planned;
   const { canaries, stopped } = admitted(planned, () => admitRollout(policy, { ...input, plan: planned.plan }, fleet));
   const ids = [...canaries, ...stopped];
-  const refusal = allowanceRefusal(policy.allowance, ids, nounOf(ids, input.routers));
+  const refusal = admissionRefusal(policy.allowance, { canaries, stopped }, nounOf(ids, input.routers));
   if (refusal === null) return planned;
   const remedy =
     stopped.length > 0 && ids.length > policy.allowance.limit

@@ -2,11 +2,11 @@
 
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { formatDuration, plural } from '../../../messaging/util/words.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isPaused, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { Step } from '../../model-access/step.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {
@@ -56,32 +56,19 @@ export function stopRemedy(
   return `If files are missing, apply the whole folder. If the routers move to another config type, give them a rule for it first. If the stop is intended, do it separately, ${how}.`;
 }
 
-/** @param step the step whose entity the rollout holds; without one, the change needs stages of its own */
-export function conflictError({ title, startedBy }: StagedRollout, step?: Step): QuorateError {
-  const what = `the unfinished rollout of ${title} by ${startedBy}`;
-  const message =
-    step === undefined
-      ? `a new rollout cannot start before ${what} has ended`
-      : `the ${step.kind} ${step.entity.name} is part of ${what}`;
-  return new QuorateError('rollout-running', message, {
-    remedy:
-      'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`. If it has failed and stands still, or this leader has seen no driver for a minute, `apply` with files for all its entities replaces it. In an emergency, `--i-understand CLUSTER` aborts it and makes this change.',
-  });
-}
-
 /**
  * A pause holds back the command that has begun the rollout too, because a pipeline runs it again and again.
  * @param untilStage the stage after which this command would pause
  */
 export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): QuorateError | null {
-  const { title, stage, stages } = rollout;
+  const { title, name, stage, stages } = rollout;
+  const command = (verb: string) => `\`quorate rollout ${verb}${name === undefined ? '' : ` ${shellOperands(name)}`}\``;
   if (!isPaused(rollout) || stage >= untilStage) return null;
   return new QuorateError(
     'rollout-running',
     `the rollout of ${title} is paused after stage ${stage} of ${stages.length}`,
     {
-      remedy:
-        'Nothing was changed. Continue it with `quorate rollout resume`, or undo it with `quorate rollout abort`.',
+      remedy: `Nothing was changed. Continue it with ${command('resume')}, or undo it with ${command('abort')}.`,
     },
   );
 }

@@ -1,4 +1,5 @@
 /** Prepares an `apply` that takes the place of a stalled rollout, as a new revision does in Kubernetes. Pure. */
+
 import { newDataByRouter } from '../../../messaging/rules/rollout/router-effects.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -6,10 +7,11 @@ import { nextOfConfig, withoutStagedData } from '../../../messaging/wire/kinds/c
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import { isPaused } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
 import { fieldChanges } from '../../presentation/field-changes.js';
 import { indirectHarmWarnings } from '../../presentation/stages.js';
-import type { UnfinishedRollout } from '../drive/start.js';
+import type { UnfinishedRollout } from '../drive/unfinished.js';
 import type { Change } from './edit-plan.js';
 import { planWithinPolicy } from './policy.js';
 import type { Replacement, StagePlan } from './stage-plan.js';
@@ -18,21 +20,17 @@ import type { Replacement, StagePlan } from './stage-plan.js';
 const survivesUndoSince = 12;
 
 /**
- * Returns the change with its replacement, or null if the rollout has not stalled, or has entities that the files lack.
+ * Returns the change with its replacement, or null if it has no steps.
  * @param change planned without the staged data that `held` has
- * @param subjects the entities that the files name or prune
  */
 export function asReplacement(
   { rollout, details, stalled }: UnfinishedRollout,
   change: Change,
   held: readonly Entity[],
-  subjects: readonly Pick<Entity, 'kind' | 'id'>[],
 ): Change | null {
   const locked = new Set(details.entities);
-  const named = new Set(subjects.map(entityKey));
   const entities = held.filter((entity) => locked.has(entityKey(entity)));
-  if (stalled === undefined || rollout.input === change.input) return null;
-  if (!entities.every((entity) => named.has(entityKey(entity)))) return null;
+  if (stalled === undefined) return null;
   const staged = entities.filter((entity) => entity.kind === 'config' && nextOfConfig(entity) !== undefined);
   const steps = staged.reduce(withStagedDataEnded, change.steps);
   if (steps.length === 0) return null;
@@ -113,7 +111,7 @@ export function replacementWarnings(
   { rollout, progress, details }: UnfinishedRollout,
   planned: StagePlan | undefined,
 ): readonly string[] {
-  const cause = rollout.halted === undefined ? 'has had no driver for a minute' : 'stands still';
+  const cause = rollout.halted ? 'stands still' : isPaused(rollout) ? 'is paused' : 'has had no driver for a minute';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';

@@ -32,6 +32,8 @@ export interface FleetChange {
   readonly spread?: string | undefined;
   /** The policy that the rollout has to satisfy. */
   readonly policy?: PlannedPolicy | null;
+  /** The routers of the stages at which other rollouts are. */
+  readonly tested?: ReadonlySet<string>;
 }
 
 export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> & ReportingFleet {

@@ -10,7 +10,6 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../messaging/contents/stored-plan.js';
-import { patchBetween } from '../../../messaging/rules/model/patch.js';
 import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../messaging/rules/rollout/reports.js';
 import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
@@ -39,6 +38,7 @@ import {
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
+import { plannedWriteOf } from './in-the-way.js';
 import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
@@ -324,7 +324,7 @@ export function assignStages(placed: readonly Placed[], stages: readonly (readon
   /** The stage in which an entity was last written, was created, or gave up a name. */
   const [written, created, freed] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
   return placed.map(({ step, placement }): PlannedWrite => {
-    const { type, kind, entity, before, version } = step;
+    const { type, kind, entity, before } = step;
     const own = placement.type === 'own' ? stageOfRouter.get(placement.router) : undefined;
     const references = findKind(kind)?.references(entity.spec) ?? [];
     const stage = Math.max(
@@ -336,17 +336,7 @@ export function assignStages(placed: readonly Placed[], stages: readonly (readon
     written.set(entityKey(entity), stage);
     if (before === null) created.set(entityKey(entity), stage);
     else if (type === 'deleted' || before.name !== entity.name) freed.set(nameKey(before), stage);
-    const { id, name, tags, spec } = entity;
-    const patch = before === null ? { name, tags, spec } : patchBetween(before, entity);
-    return {
-      stage,
-      type,
-      kind,
-      id,
-      version,
-      patch,
-      ...(placement.type === 'shared' && { shared: true }),
-    };
+    return { stage, ...plannedWriteOf(step), ...(placement.type === 'shared' && { shared: true }) };
   });
 }
 

@@ -14,7 +14,7 @@ import { barredBy, withheldBy } from '../state/actions/offers.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { paletteCommands } from '../state/commands/palette.js';
 import { kindsOf } from '../state/data/model-data.js';
-import { followsUndo, outcomeShown } from '../state/data/rollout.js';
+import { followsUndo, listedRollouts, outcomeShown } from '../state/data/rollout.js';
 import { contextsOf } from '../state/input/keys.js';
 import { isTooSmall, unprunedLines } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
@@ -161,6 +161,7 @@ function Screen({ state }: { readonly state: State }) {
         <RolloutScreen
           pane={paneOf(state, 'rollout')}
           rollout={state.rollout}
+          all={listedRollouts(state)}
           what={followedChange(state)}
           ended={outcomeShown(state)}
           isUndo={followsUndo(state)}

@@ -10,7 +10,7 @@ import { nameOf } from '../../presentation/labelled-routers.js';
 import { unprunedNote } from '../../presentation/snapshots.js';
 import { cells, wrap, wrapPhrase } from '../../presentation/text.js';
 import { type QuickFix, quickFixesOf } from './actions/quick-fixes.js';
-import { outcomeShown } from './data/rollout.js';
+import { listedRollouts, outcomeShown } from './data/rollout.js';
 import { routerRows } from './data/router-entities.js';
 import { snapshotRows } from './data/snapshots.js';
 import { columnsMin, rowsMin } from './limits.js';
@@ -123,7 +123,7 @@ export function listRows(state: State, name: ListName): number {
 
 /** Rows above the heading of a list: the tabs of the kinds, or the summary of a rollout. */
 export function rowsAbove(state: State, name: ListName): number {
-  if (name === 'rollout') return 4 + (outcomeShown(state) === null ? 0 : outcomeRows);
+  if (name === 'rollout') return 4 + listedRollouts(state).length + (outcomeShown(state) === null ? 0 : outcomeRows);
   return name === 'model' ? 2 : 0;
 }
 

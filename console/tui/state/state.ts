@@ -59,6 +59,8 @@ export interface RolloutData extends Poll {
   readonly value: ReportSummary | null;
   /** The staged rollout that the screen shows, or that has ended while it was shown. */
   readonly staged?: RolloutView | undefined;
+  /** The id of the rollout that the operator has chosen or started. */
+  readonly chosen?: string | undefined;
 }
 
 /** The stages and the bake time from the environment or the config file. */

@@ -4,6 +4,7 @@ import { hostsOf } from '../../../messaging/rules/health/judge/hosts.js';
 import { keepersOf, membersOf } from '../../../messaging/rules/health/judge/members.js';
 import { natsServersOf } from '../../../messaging/rules/health/judge/nats-servers.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
+import { rolloutsOf } from '../../../messaging/wire/schemas/status.js';
 import { backupState } from '../../presentation/columns/backups.js';
 import { memberState } from '../../presentation/columns/members.js';
 import { servingStatus } from '../../presentation/rejections.js';
@@ -115,8 +116,9 @@ function badgesOf(state: State): Partial<Record<MainScreen, Badge | null>> {
 }
 
 function rolloutBadge(state: State): Badge | null {
-  const running = servingStatus(state)?.rollout;
-  if (running !== undefined) return badge(running.driven && !running.undoing ? 'info' : 'warn', 1);
+  const running = rolloutsOf(servingStatus(state));
+  if (running.length > 0)
+    return badge(running.every(({ driven, undoing }) => driven && !undoing) ? 'info' : 'warn', running.length);
   return lastRolloutOf(state)?.outcome === 'failed' ? badge('bad', 1) : null;
 }
 

@@ -258,3 +258,22 @@ function together(stages: Stages, tag: string | undefined, holders: ReadonlySet<
   const group = groups.find(([, routers]) => !routers.every((id) => holders.has(id)));
   return group && `the routers with ${tag}=${group[0]} are all in one stage`;
 }
+
+/**
+ * Whether a stage would, together with the stages that other rollouts are testing, have all routers with one value of the
+ * policy's tag. Returns one of those routers that only another rollout has.
+ * @param routers the online routers
+ */
+export function spreadConflict(
+  stage: ReadonlySet<string>,
+  tested: Pick<ReadonlySet<string>, 'has'>,
+  routers: readonly Entity[],
+  tag: string,
+): string | undefined {
+  for (const [value, group] of Map.groupBy(routers, ({ tags }) => ownValue(tags, tag))) {
+    const others = idsOf(group).filter((id) => !stage.has(id));
+    if (value != null && others.length < group.length && others.length > 0 && others.every((id) => tested.has(id)))
+      return others[0];
+  }
+  return undefined;
+}

@@ -8,7 +8,7 @@ import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
 import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
-import type { Allowance } from '../../wire/schemas/rollout-policy.js';
+import type { Admission, Allowance } from '../../wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 import { retiredTag, revokedTag } from '../registers/revocation.js';
 import { namesText } from '../rollout/reports.js';
@@ -90,4 +90,21 @@ export function allowanceRefusal(
   return new QuorateError('policy-violation', `${message}, and the change of ${names} still counts ${until}`, {
     details: { ...details, allowedInMs },
   });
+}
+
+/**
+ * Like {@link allowanceRefusal}, for a new rollout. Each first stage has an allowance of its own, but the routers that rollouts stop
+ * share one.
+ */
+export function admissionRefusal(
+  { limit, used }: Allowance,
+  { canaries, stopped }: Pick<Admission, 'canaries' | 'stopped'>,
+  noun?: string,
+): QuorateError | null {
+  const outside = used.filter(({ rollout }) => rollout === undefined);
+  const stops = used.filter(({ rollout, isStopped }) => rollout === undefined || isStopped);
+  return (
+    allowanceRefusal({ limit, used: outside }, [...canaries, ...stopped], noun) ??
+    allowanceRefusal({ limit, used: stops }, stopped, noun)
+  );
 }

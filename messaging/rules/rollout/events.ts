@@ -58,8 +58,8 @@ function stageOf({ stage, stages }: StagedRollout): string {
 /** Undefined while the rollout is unfinished. */
 export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
   if (isUnfinished(rollout)) return undefined;
-  const { title, startedBy, startedAt, stages, stage, position, reason, kept } = rollout;
-  const facts = { title, startedBy, startedAt, stages, stage, position };
+  const { id, title, startedBy, startedAt, stages, stage, position, reason, kept } = rollout;
+  const facts = { id, title, startedBy, startedAt, stages, stage, position };
   if (rollout.state === 'completed')
     return {
       ...facts,

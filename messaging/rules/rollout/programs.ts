@@ -4,7 +4,13 @@
  * reads those fields. Pure.
  */
 import { memoized } from '../../util/memoize.js';
-import type { Applied, Program, Rejection, RouterHealth } from '../../wire/schemas/rollout.js';
+import {
+  type Applied,
+  type Program,
+  type Rejection,
+  type RouterHealth,
+  worstHealthOf,
+} from '../../wire/schemas/rollout.js';
 
 /** One rule of an agent, or one `onConfig` handler. */
 export interface ProgramReport {
@@ -139,4 +145,13 @@ function entryOf(
     unchangedTypes: own(unchanged),
     runs: runs && new Map(Object.entries(runs).filter(([type]) => types.includes(type))),
   };
+}
+
+/** The report as if the router did not have these of its programs. */
+export function withoutPrograms(report: AppliedReport, hidden: readonly ProgramReport[]): AppliedReport {
+  const programs = report.programs.filter((each) => !hidden.includes(each));
+  const rejected = report.rejected.filter((each) => !hidden.some((program) => program.rejected.includes(each)));
+  const rejectedCount = report.rejectedCount - report.rejected.length + rejected.length;
+  const { health } = worstHealthOf(activePrograms({ ...report, programs }));
+  return { ...report, programs, rejected, rejectedCount, health };
 }

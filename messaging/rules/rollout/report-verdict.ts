@@ -4,7 +4,7 @@ import { formatDuration } from '../../util/words.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../wire/errors.js';
 import type { ReportSummary } from '../../wire/schemas/rollout.js';
 import type { ExcusedRouter, RolloutView, StageProgress } from '../../wire/schemas/stages.js';
-import { hasStagePassed, type StagedRollout } from '../../wire/schemas/stages.js';
+import { hasStagePassed, type StagedRollout, unfinishedMax } from '../../wire/schemas/stages.js';
 import { asBeforeText, lossOf, namesText, reasonsText } from './reports.js';
 
 /** How long a rejection must last if the router does not report its retries. */
@@ -36,7 +36,10 @@ export function excusedText(excused: readonly ExcusedRouter[]): string {
 }
 
 /** Why a stage has failed, including the routers that used up its tolerance. */
-export function failureText({ routers, excused }: StageProgress, cause = stageFailureText(routers)): string {
+export function failureText(
+  { routers, excused, harmedByOthers }: StageProgress,
+  cause = stageFailureText(routers) || (harmedByOthers ? foreignHarmText(harmedByOthers) : ''),
+): string {
   return excused === undefined
     ? cause
     : `${cause || 'no router has shown that the change works'}; ${excusedText(excused)}`;
@@ -52,7 +55,7 @@ export function promotionRefusal({
   progress,
 }: Pick<RolloutView, 'rollout' | 'progress'>): QuorateError | null {
   if (rollout === null || progress === null) return null;
-  if (progress.state !== 'failed' && !hasTrouble(progress.routers)) return null;
+  if (progress.state !== 'failed' && !hasTrouble(progress.routers) && !progress.harmedByOthers) return null;
   // The last stage may have been written by an earlier attempt of the same request.
   const effect = rollout.stage < rollout.stages.length ? 'nothing was changed' : 'the rollout stays in its last stage';
   return new QuorateError('check-failed', `${failureText(progress)}; ${effect}`, {
@@ -112,5 +115,38 @@ export function skipRefusal(rollout: StagedRollout, target: number): QuorateErro
     'policy-violation',
     `the rollout policy requires stage ${open} of ${stages.length} to pass first`,
     'Nothing was changed. Continue with `quorate rollout resume`. In an emergency, run `quorate rollout promote --i-understand CLUSTER`.',
+  );
+}
+
+/** `another program on edge-1 was harmed by the rollout of config web` */
+export function foreignHarmText(harmed: NonNullable<StageProgress['harmedByOthers']>): string {
+  const routers = namesText(
+    harmed.map(({ router }) => router),
+    harmed.length,
+  );
+  return `another program on ${routers} was harmed by ${[...new Set(harmed.map(({ reason }) => reason))].join(' and ')}`;
+}
+
+const waitRemedy =
+  'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`.';
+
+/** @param shared such as `the config web`; without it, the cluster allows only one rollout at a time */
+export function overlapError(
+  { title, startedBy }: Pick<StagedRollout, 'title' | 'startedBy'>,
+  shared?: string,
+): QuorateError {
+  const what = `the unfinished rollout of ${title} by ${startedBy}`;
+  return new QuorateError(
+    'rollout-running',
+    shared === undefined ? `a new rollout cannot start before ${what} has ended` : `${shared} is part of ${what}`,
+    `${waitRemedy} If it is paused or stands still, \`apply\` with other values for its entities replaces it. In an emergency, \`--i-understand CLUSTER\` writes this change at once, and aborts a rollout whose entities get other values.`,
+  );
+}
+
+export function tooManyRolloutsError(): QuorateError {
+  return new QuorateError(
+    'rollout-running',
+    `${unfinishedMax} rollouts are unfinished, which is the limit`,
+    waitRemedy.replace('that rollout', 'one of them'),
   );
 }

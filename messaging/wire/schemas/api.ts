@@ -48,9 +48,11 @@ import { runningConfigSchema, runningParamsSchema } from './running-configs.js';
 import {
   driveSchema,
   plannedWriteSchema,
+  rolloutPlanSchema,
   rolloutStartSchema,
   rolloutViewSchema,
   stagedRolloutSchema,
+  storedPlanSchema,
 } from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
@@ -213,7 +215,7 @@ export const apiVerbs = {
   },
   'rollout.start': {
     summary:
-      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` while another one is unfinished, unless it replaces that one.',
+      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` if it shares an entity or a program with an unfinished one that it does not replace, or if eight are unfinished.',
     to: 'leader',
     changes: true,
     since: 8,
@@ -255,11 +257,12 @@ export const apiVerbs = {
     result: stagedRolloutSchema,
   },
   'rollout.get': {
-    summary: 'Returns the current or most recent staged rollout, and the progress of its stage.',
+    summary: 'Returns a staged rollout, and the progress of its stage. The last eight that have ended are kept.',
     to: 'leader',
     changes: false,
     since: 8,
     params: z.object({
+      id: z.string().optional(),
       /** Set by the command that drives the rollout. The bake time runs only while such requests keep arriving. */
       drives: z.boolean().default(false),
       details: z.boolean().default(false),
@@ -267,6 +270,15 @@ export const apiVerbs = {
       policy: z.boolean().default(false),
     }),
     result: rolloutViewSchema,
+  },
+  'rollout.plan': {
+    summary: 'Returns the plan of an unfinished rollout as it was given, or null.',
+    to: 'leader',
+    via: 'rollout.get',
+    changes: false,
+    since: 15,
+    params: z.object({ id: z.string() }),
+    result: z.object({ plan: z.union([rolloutPlanSchema, storedPlanSchema]).nullable() }),
   },
   'rollout.set-policy': {
     summary: 'Sets the rollout policy, or clears it with null.',

@@ -35,7 +35,15 @@ export const allowanceSchema = z.object({
   /** Number of routers that may be changed or stopped within one bake time. */
   limit: z.int(),
   /** The routers that already count, each with the remaining time. That is null if an unfinished rollout decides it. */
-  used: z.array(z.object({ router: z.string(), forMs: z.number().nullable() })),
+  used: z.array(
+    z.object({
+      router: z.string(),
+      forMs: z.number().nullable(),
+      /** The id of the unfinished rollout that stops the router, or that has it in its first stage. */
+      rollout: z.string().optional(),
+      isStopped: z.boolean().optional(),
+    }),
+  ),
 });
 export type Allowance = z.infer<typeof allowanceSchema>;
 

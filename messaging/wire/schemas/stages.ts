@@ -8,6 +8,9 @@ import { rolloutSchema } from './rollout.js';
 import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
 
 export const stagesMax = 20;
+
+/** The number of rollouts that may be unfinished at a time, behind the gate `parallel-rollouts`. */
+export const unfinishedMax = 8;
 /** A larger plan is stored as contents. This size, as JSON, leaves room for the record in the same log entry. */
 export const inlinePlanBytesMax = 480 * 1024;
 
@@ -23,6 +26,11 @@ export const plannedWriteSchema = z.object({
   patch: entityPatchSchema,
   /** Set for a shared config whose new data the routers of earlier stages get through `spec.next`. */
   shared: z.boolean().optional(),
+  /**
+   * For an update of a router's `configs`: those that it adds or removes. The others stay as they are when the write is made,
+   * so that another rollout may change them.
+   */
+  changedConfigs: z.array(entityIdSchema).max(64).optional(),
 });
 export type PlannedWrite = z.infer<typeof plannedWriteSchema>;
 
@@ -35,7 +43,7 @@ export const rolloutPlanSchema = z.object({
 export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
 
 /** A plan that was uploaded with `content.put`: see `stored-plan.ts`. */
-const storedPlanSchema = z.object({ contents: blockHashSchema });
+export const storedPlanSchema = z.object({ contents: blockHashSchema });
 export type StoredPlan = z.infer<typeof storedPlanSchema>;
 
 export const rolloutStartSchema = z.object({
@@ -112,6 +120,8 @@ export type ProgramFaults = z.infer<typeof programFaultsSchema>;
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
+  /** Only from `rollout.get`, while several rollouts are unfinished: the name that the commands of `quorate rollout` need. */
+  name: z.string().optional(),
   /** The operator's `--message`, which each write of the stages gets. */
   message: z.string().optional(),
   /** For an undo in stages: the position of the change that it takes back, such as `r42@3`. */
@@ -173,12 +183,15 @@ export const stagedRolloutSchema = z.object({
   halted: z.string().optional(),
   /** The routers that were failing when the undo began, or when the rollout came to stand still. */
   failedOn: z.array(z.string()).optional(),
-  /** The most recent changes that were undone, newest first. Each rollout takes them over from the one before. */
+  /** The most recent changes that were undone, newest first, as of the start or the end of this rollout. */
   failures: z.array(failedChangeSchema).optional(),
   /** The part of one of those changes that this rollout repeats. */
   repeats: failedChangeSchema.optional(),
   /** The operator who ended the rollout, or began to undo it. */
   endedBy: z.string().optional(),
+  endedAt: z.number().optional(),
+  /** The title of a rollout whose stage must pass before the next one of this rollout begins, because of `spread`. */
+  heldBy: z.string().optional(),
   /** Why the rollout was undone. */
   reason: z.string().optional(),
   /** The first changes that the undo could not revert, each with the cause. */
@@ -223,11 +236,13 @@ export const stageProgressSchema = z.object({
   routers: rolloutSchema,
   /** These are not counted in `routers`. */
   excused: z.array(excusedSchema).optional(),
+  /** The first routers on which another rollout has harmed its own program. The stage waits until they have recovered. */
+  harmedByOthers: z.array(z.object({ router: z.string(), reason: z.string() })).optional(),
 });
 export type StageProgress = z.infer<typeof stageProgressSchema>;
 
 export const rolloutViewSchema = z.object({
-  /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
+  /** The rollout with the given `id`. Without one: the oldest that is unfinished, or else the last that has ended. */
   rollout: stagedRolloutSchema.nullable(),
   /** Whether a command or the leader is driving the rollout. If neither is, the rollout stays where it is. */
   driven: z.boolean(),
@@ -250,6 +265,9 @@ export type RolloutView = z.infer<typeof rolloutViewSchema>;
 
 /** An unfinished rollout, in the leader's status. */
 export const rolloutSummarySchema = z.object({
+  /** A leader before 0.13.0 gives neither the id nor the name, which the commands of `quorate rollout` take. */
+  id: z.string().optional(),
+  name: z.string().optional(),
   title: z.string(),
   startedBy: z.string(),
   undoing: z.boolean(),
@@ -266,6 +284,7 @@ export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;
 export const endedRolloutSchema = stagedRolloutSchema
   .pick({ title: true, startedBy: true, startedAt: true, stages: true, stage: true })
   .extend({
+    id: z.string().optional(),
     /** Position of the last write, including those of an undo. */
     position: positionSchema.nullable(),
     /** `completed`, `failed` or `aborted`. A rollout that was only partly undone has failed. */

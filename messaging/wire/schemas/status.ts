@@ -9,7 +9,7 @@ import { hostStatusSchema, natsServerStatusSchema } from './hosts.js';
 import { orNewer } from './newer.js';
 import { unhealthyRoutersSchema } from './rollout.js';
 import { rolloutPolicySchema } from './rollout-policy.js';
-import { endedRolloutSchema, rolloutSummarySchema } from './stages.js';
+import { endedRolloutSchema, type RolloutSummary, rolloutSummarySchema } from './stages.js';
 
 export const configurationSchema = z.object({
   voters: z.array(z.string()),
@@ -275,8 +275,9 @@ export const nodeStatusSchema = z.object({
       .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), files: z.array(z.string()) })) })
       .optional(),
   }),
-  /** The unfinished staged rollout. Only the leader reports it. */
+  /** The oldest unfinished rollout, and all of them. Only the leader reports them. */
   rollout: rolloutSummarySchema.optional(),
+  rollouts: z.array(rolloutSummarySchema).optional(),
   /** The outcome of the last staged rollout, until the next one starts. Only the leader reports it. */
   lastRollout: endedRolloutSchema.optional(),
   /** Null if no policy is set. Only the leader reports it. */
@@ -332,3 +333,10 @@ export const nodeStatusSchema = z.object({
   ignoredSettings: z.array(z.string()),
 });
 export type NodeStatus = z.infer<typeof nodeStatusSchema>;
+
+/** The unfinished rollouts, oldest first. */
+export function rolloutsOf(
+  status: Pick<NodeStatus, 'rollout' | 'rollouts'> | null | undefined,
+): readonly RolloutSummary[] {
+  return status?.rollouts ?? [status?.rollout ?? []].flat();
+}

@@ -11,14 +11,14 @@ import { revertIdOf } from '../../../messaging/wire/identifiers.js';
 import type { RolloutPlan } from '../../../messaging/wire/schemas/stages.js';
 import { type EntityCommand, subjectOf } from '../../model/commands.js';
 import { changeTypeOf, valuesSetBy } from '../../model/entities.js';
-import { unfinishedRollout } from '../../model/rollout.js';
+import { unfinishedRollouts } from '../../model/rollout.js';
 import type { ModelStore } from '../../model/store.js';
 
 export class DeployGuard {
-  readonly #model: Pick<ModelStore, 'get' | 'record'>;
+  readonly #model: Pick<ModelStore, 'get' | 'records'>;
   readonly #hasKey: (router: string) => boolean;
 
-  constructor(model: Pick<ModelStore, 'get' | 'record'>, hasKey: (router: string) => boolean) {
+  constructor(model: Pick<ModelStore, 'get' | 'records'>, hasKey: (router: string) => boolean) {
     this.#model = model;
     this.#hasKey = hasKey;
   }
@@ -53,9 +53,9 @@ export class DeployGuard {
 
   /** A write under one of a rollout's request ids would take the place of the rollout's own. */
   #refuseBorrowedId({ rollout, requestId }: EntityCommand): void {
-    const id = rollout === undefined ? unfinishedRollout(this.#model)?.id : undefined;
-    if (id !== undefined && [id, revertIdOf(id)].some((prefix) => requestId.startsWith(prefix)))
-      throw needsAdmin('a write with a request id of the unfinished rollout', 'Use another request id.');
+    const rollouts = rollout === undefined ? unfinishedRollouts(this.#model) : [];
+    if (rollouts.flatMap(({ id }) => [id, revertIdOf(id)]).some((prefix) => requestId.startsWith(prefix)))
+      throw needsAdmin('a write with a request id of an unfinished rollout', 'Use another request id.');
   }
 
   #check(write: RouterWrite): void {

@@ -79,13 +79,17 @@ function unstaged({ kind, before, after }: Change & { readonly kind: string }): 
 }
 
 async function* reverted(model: ModelStore): AsyncGenerator<Failure> {
-  const rollout = model.record('rollout', rolloutKey);
+  const rollouts = [
+    ...(model.record('endedRollouts', rolloutKey) ?? []),
+    ...model.records('rollout').map(({ value }) => value),
+  ];
   for await (const row of changesBack(model, { requestText: revertIdPrefix })) {
     const command = commandIdOf(row);
     const failed = contentBefore(row);
     if (!isRevertId(command) || failed === undefined) continue;
+    const rollout = rollouts.find(({ id }) => command === revertIdOf(id));
     const cause =
-      rollout !== undefined && command === revertIdOf(rollout.id)
+      rollout !== undefined
         ? `whose rollout ${stopText(rollout)}`
         : `that failed or was aborted, and was reverted at ${formatPosition(positionOfRow(requireMeta(model), row.index))}`;
     yield { kind: row.entity.kind, id: row.entity.id, before: contentAfter(row), after: failed, cause };

@@ -14,7 +14,7 @@ import {
   type SuggestedUndo,
 } from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
-import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollout } from '../../model/index.js';
+import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollouts } from '../../model/index.js';
 import { type Progress, serviceLimits } from '../routers/index.js';
 import { changesBack, changesOf, firstOf } from './past-changes.js';
 
@@ -145,7 +145,7 @@ function isHarmless(model: ModelStore, row: ChangeRow): boolean {
   } = row;
   const command = commandIdOf(row);
   // Undoing an automatic revert would bring the failed change back, and an unfinished rollout can only be aborted.
-  if (isRevertId(command) || command === unfinishedRollout(model)?.id) return false;
+  if (isRevertId(command) || unfinishedRollouts(model).some(({ id }) => id === command)) return false;
   // Undoing a creation deletes the entity. That would cut a router off, and is refused for an entity that is in use.
   return type !== 'created' || (kind !== 'router' && model.referrers(kind, id, 1).length === 0);
 }

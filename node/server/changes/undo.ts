@@ -35,7 +35,7 @@ import {
   positionOfRow,
   rolloutConflict,
   type Stamp,
-  unfinishedRollout,
+  unfinishedRollouts,
 } from '../../model/index.js';
 import { pendingWriteOf } from '../../model/rollout-policy.js';
 import { partOfStamp } from './entity-writes.js';
@@ -55,7 +55,7 @@ import {
 import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 
 type Params = ApiParsedParams<'model.undo'>;
-type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter' | 'record'>;
+type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter' | 'record' | 'records'>;
 
 /** Limits on the steps and obstacles listed in a plan, to keep the answer small. */
 const stepsShownMax = 100;
@@ -95,7 +95,7 @@ export async function planUndo(
   const obstacles: UndoObstacle[] = [];
   const counts = new Counts();
   const room = new AnswerRoom();
-  const rollout = unfinishedRollout(store);
+  const rollouts = unfinishedRollouts(store);
   for (const [place, net] of nets.entries()) {
     if (place % pieceEntities === pieceEntities - 1) await nextTurn();
     const { kind, id } = net;
@@ -121,7 +121,7 @@ export async function planUndo(
     }
     let command = inverseOf(net, now, { ...stamp, requestId, undoes, partOf: partOfStamp(requestId, undoId) });
     if (command === null) continue;
-    const conflict = rolloutConflict(store, rollout, command);
+    const conflict = rolloutConflict(store, rollouts, command);
     if (conflict !== undefined) hinder(() => refusedWith(conflict));
     // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
     // have negative indexes.

@@ -35,6 +35,7 @@ const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get' | `content.${st
   'key.list': 32,
   'host.list': 32,
   'rollout.get': 32,
+  'rollout.plan': 8,
   'snapshot.list': 32,
   'model.hash': 32,
   'model.compare': 32,

@@ -19,7 +19,7 @@ import {
   spansOf,
 } from '../../model/index.js';
 import { journalIndexesMax } from '../../model/journal.js';
-import { unfinishedRollout } from '../../model/rollout.js';
+import { unfinishedRollouts } from '../../model/rollout.js';
 import { TurnBudget } from '../limits/turn-budget.js';
 
 /** The data of a config. A field is undefined if the journal does not prove it. */
@@ -66,8 +66,8 @@ export class ConfigHistory {
   readonly #routers = new Map<string, Assignment[]>();
   readonly #commands = new Map<string, Pick<ChangeRow, 'index' | 'at' | 'by' | 'message' | 'undoes'>>();
   #meta: ModelMeta | undefined;
-  /** The id of the unfinished rollout. */
-  rollout: string | undefined;
+  /** The ids of the unfinished rollouts. */
+  rollouts: readonly string[] = [];
 
   constructor(storage: { readonly model: ModelStore }, now: () => number) {
     this.#storage = storage;
@@ -108,7 +108,7 @@ export class ConfigHistory {
     this.#through = rows.at(-1)?.index ?? index;
     this.#rows += rows.length;
     if (rows.length > 0) return false;
-    this.rollout = unfinishedRollout(model)?.id;
+    this.rollouts = unfinishedRollouts(model).map(({ id }) => id);
     return true;
   }
 

@@ -194,8 +194,7 @@ function verdictOn(
   if (runs !== wanted.data && runs.hash === undefined)
     return { ...proof, ...lacking, state: 'unknown', reason: 'the history no longer has its data' };
   if (runs.hash !== wanted.data.hash) return { ...proof, ...lacking };
-  const isStaged =
-    history.rollout !== undefined && (wanted.data === wanted.config.staged || wanted.data.command === history.rollout);
+  const isStaged = history.rollouts.some((id) => wanted.data === wanted.config.staged || wanted.data.command === id);
   return { ...proof, state: isStaged ? 'staged' : 'current' };
 }
 

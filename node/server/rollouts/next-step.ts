@@ -13,7 +13,9 @@ export interface JudgedStage {
   /** The first routers that have failed, or are suspected of it. */
   readonly failedOn: readonly string[];
   /** Present if the stage has failed. An undo could take a fix from the `spared` routers. */
-  readonly failure?: { readonly reason: string; readonly spared: readonly string[] } | undefined;
+  readonly failure?:
+    | { readonly reason: string; readonly spared: readonly string[]; readonly isForeign?: boolean }
+    | undefined;
   /** Present if further routers must test the change now. */
   readonly canaries?: readonly Participant[] | undefined;
 }
@@ -42,6 +44,7 @@ export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): Ro
   const { progress, failure, failedOn } = judged;
   if (failure !== undefined) {
     const { reason, spared } = failure;
+    if (failure.isForeign) return { type: 'halt', reason, failedOn: [] };
     if (spared.length === 0) return { type: 'undo', reason, failedOn };
     const why = `it was not undone, because that could take a fix from ${namesText(spared, spared.length)}`;
     return { type: 'halt', reason: `${reason}; ${why}`, failedOn };
@@ -60,5 +63,7 @@ export function needsNoClient(rollout: StagedRollout): boolean {
 /** @param undrivenMs for how long this leader has seen the rollout without a driver */
 export function hasStalled(rollout: StagedRollout, undrivenMs: number): boolean {
   if (rollout.state !== 'running') return false;
-  return rollout.halted !== undefined || (!needsNoClient(rollout) && undrivenMs >= abandonedAfterMs);
+  return (
+    rollout.halted !== undefined || isPaused(rollout) || (!needsNoClient(rollout) && undrivenMs >= abandonedAfterMs)
+  );
 }

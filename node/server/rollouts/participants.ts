@@ -7,6 +7,7 @@ import { subjectsAmong } from '../../../messaging/rules/rollout-policy/untried.j
 import { cached } from '../../../messaging/util/memoize.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { patchFor } from '../../../messaging/wire/model/changed-configs.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
@@ -138,8 +139,9 @@ function changesIn(stage: Stage) {
   return (router: string) => {
     const own = writesOf('router', router).filter(({ type }) => type !== 'deleted');
     const assignment = own.findLast(({ patch }) => patch.spec?.['configs'] !== undefined);
-    const had = configIdsOf(originalOf('router', router) ?? { spec: {} });
-    const held = assignment ? configIdsOf({ spec: assignment.patch.spec ?? {} }) : had;
+    const original = originalOf('router', router);
+    const had = configIdsOf(original ?? { spec: {} });
+    const held = assignment ? configIdsOf({ spec: patchFor(original, assignment).spec ?? {} }) : had;
     const isOwn = (id: string): boolean =>
       model.referrers('config', id, 2).every((user) => user.kind === 'router' && user.id === router);
     const edits = held

@@ -9,6 +9,7 @@ import {
   type Fleet,
   isWellIn,
   type ProposedRollout,
+  spreadConflict,
 } from '../../../messaging/rules/rollout-policy/admission.js';
 import { allowanceRefusal, isInService } from '../../../messaging/rules/rollout-policy/allowance.js';
 import {
@@ -176,6 +177,13 @@ export class PolicyGuard {
       withoutStagedData,
     );
     return { before, after: afterWrites(before, writes) };
+  }
+
+  /** See {@link spreadConflict}. */
+  spreadConflict(stage: readonly string[], tested: Pick<ReadonlySet<string>, 'has'>): string | undefined {
+    const tag = policyOf(this.#deps.model)?.spread;
+    const online = () => this.#routers().filter(({ id }) => this.#isOnline(id));
+    return tag && spreadConflict(new Set(stage), tested, online(), tag);
   }
 
   /** Whether one of these routers was changed or stopped within the policy's bake time. */

@@ -1,4 +1,4 @@
-/** Reads the rollout's record and plan from the model, writes them through the log, and publishes their events. */
+/** Reads the records and plans of rollouts from the model, writes them through the log, and publishes their events. */
 
 import { rolloutEventOf } from '../../../messaging/rules/rollout/events.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -8,7 +8,7 @@ import type { RolloutPlan, StagedRollout, StoredPlan } from '../../../messaging/
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
-import { type ModelStore, positionOfRow, rolloutKey, unfinishedRollout } from '../../model/index.js';
+import { type ModelStore, positionOfRow, rolloutWithId, storedPlanOf, unfinishedRollouts } from '../../model/index.js';
 import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import { withCanaries } from './participants.js';
@@ -28,46 +28,47 @@ const overtaken = (): QuorateError =>
 export class RolloutStore {
   readonly #storage: { readonly model: ModelStore };
   readonly #events: Pick<EventPublisher, 'cluster'>;
-  #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
+  readonly #plans = new Map<string, RolloutPlan>();
 
   constructor(storage: { readonly model: ModelStore }, events: Pick<EventPublisher, 'cluster'>) {
     this.#storage = storage;
     this.#events = events;
   }
 
-  /** The unfinished rollout, or else the most recent one. */
-  current(): StagedRollout | undefined {
-    return this.#storage.model.record('rollout', rolloutKey);
+  /** Oldest first. */
+  unfinished(): readonly StagedRollout[] {
+    const rollouts = unfinishedRollouts(this.#storage.model);
+    for (const id of this.#plans.keys()) if (!rollouts.some((each) => each.id === id)) this.#plans.delete(id);
+    return rollouts;
+  }
+
+  find(id: string): StagedRollout | undefined {
+    return rolloutWithId(this.#storage.model, id);
   }
 
   /** @throws QuorateError `not-found` */
   named(id: string): StagedRollout {
-    const rollout = this.current();
-    if (rollout?.id === id) return rollout;
+    const rollout = this.find(id);
+    if (rollout !== undefined) return rollout;
     throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
   }
 
-  /** Call this before {@link planOf}: a new leader has yet to read a plan that is stored as contents. */
-  async loadPlan(): Promise<void> {
+  /** Call this before {@link planOf}: a new leader has yet to read the plans that are stored as contents. */
+  async loadPlans(): Promise<void> {
     const { model } = this.#storage;
-    for (
-      let id = unfinishedRollout(model)?.id;
-      id !== undefined && this.#plan?.id !== id;
-      id = unfinishedRollout(model)?.id
-    ) {
-      const stored = model.record('rolloutPlan', rolloutKey);
-      if (stored === undefined) return;
-      const plan = 'contents' in stored ? await readStoredPlan(model, stored) : stored;
-      this.#plan = { id, plan };
+    for (const { id } of this.unfinished()) {
+      const stored = this.#plans.has(id) ? undefined : storedPlanOf(model, id);
+      if (stored !== undefined)
+        this.#plans.set(id, 'contents' in stored ? await readStoredPlan(model, stored) : stored);
     }
   }
 
-  /** Routers that have gone early are in the stage that they joined. @throws QuorateError `not-found` */
+  /** Routers that have gone early are in the stage that they joined. @throws QuorateError `not-found` | `behind` */
   planOf({ id, early }: StagedRollout): RolloutPlan {
-    const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
+    const plan = this.#plans.get(id) ?? storedPlanOf(this.#storage.model, id);
     if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
-    if ('contents' in plan) throw new QuorateError('behind', 'the leader is still reading the plan of the rollout');
-    this.#plan = { id, plan };
+    if ('contents' in plan) throw new QuorateError('behind', 'the leader is still reading the plan of a rollout');
+    this.#plans.set(id, plan);
     return withCanaries(plan, early);
   }
 
@@ -97,7 +98,7 @@ export class RolloutStore {
     plan: RolloutPlan | null,
     storedPlan?: StoredPlan,
   ): Promise<StagedRollout> {
-    const before = this.current();
+    const before = this.find(rollout.id);
     const entry = await propose(unlessPaused(replica, this.#storage.model), {
       type: 'rollout.put',
       rollout,
@@ -107,7 +108,7 @@ export class RolloutStore {
       const refusal = refusalOf(entry.outcome);
       throw plan === null && refusal.code === 'version-mismatch' ? overtaken() : refusal;
     }
-    if (plan !== null && storedPlan !== undefined) this.#plan = { id: rollout.id, plan };
+    if (plan !== null && storedPlan !== undefined) this.#plans.set(rollout.id, plan);
     const stored = this.named(rollout.id);
     const event = rolloutEventOf(before, stored);
     if (event !== null)
@@ -121,8 +122,7 @@ export class RolloutStore {
 
   /** Passes on the failure of a write of this rollout, unless the rollout has ended or begun its undo since. */
   failureOfWrite(rollout: StagedRollout, error: unknown): unknown {
-    const now = this.current();
-    return now?.id === rollout.id && now.state === rollout.state ? error : overtaken();
+    return this.find(rollout.id)?.state === rollout.state ? error : overtaken();
   }
 
   #lastRow(writer: string) {

@@ -49,6 +49,7 @@ export function decideStage(all: StageFacts): StageDecision {
     awaitUndecidedRouters(evidence) ??
     awaitCutOffRouters(facts) ??
     stopRefutedData(facts, evidence) ??
+    awaitHarmOfOthers(facts) ??
     // Rule 3: ready routers go first.
     addCanaries(facts, evidence) ??
     // Rule 4: a stage passes on evidence.
@@ -109,6 +110,13 @@ function stopRefutedData(facts: StageFacts, { untestedOf }: Evidence): StageDeci
   const refuted = facts.given.filter(({ isExcused }) => isExcused).flatMap(untestedOf);
   const isRefuted = usersOf(refuted, facts.later).length > 0 || (facts.stage === 1 && refuted.includes(wholeChange));
   return isRefuted ? undoOrHalt([], facts) : undefined;
+}
+
+function awaitHarmOfOthers({ harmedByOthers = [], isOverdue }: StageFacts): StageDecision | undefined {
+  if (harmedByOthers.length === 0) return undefined;
+  return isOverdue
+    ? { type: 'fail', routers: [], spared: [], isProvisional: false, isForeign: true }
+    : { type: 'wait' };
 }
 
 function addCanaries(facts: StageFacts, evidence: Evidence): StageDecision | undefined {

@@ -21,6 +21,8 @@ export interface Observation {
   readonly verdictOf: (router: Progress) => RouterVerdict;
   /** For a router of which the leader has no report. */
   readonly mayBeOnline: (router: string) => boolean;
+  /** The routers on which another rollout has harmed its own program, each with the title of that rollout. */
+  readonly harmedByOthers?: ReadonlyMap<string, string>;
   readonly nowMs: number;
 }
 
@@ -35,7 +37,7 @@ export function factsOf(
   { rollout, plan }: Omit<Stage, 'model'>,
   { routers, withdrawn }: Participants,
   watch: StageWatch,
-  { reports, verdictOf, mayBeOnline, nowMs }: Observation,
+  { reports, verdictOf, mayBeOnline, harmedByOthers, nowMs }: Observation,
 ): ReportedStage {
   const { stage, reservation, repeats } = rollout;
   const conditionOf = conditionsIn(rollout);
@@ -182,6 +184,7 @@ export function factsOf(
     tolerate: rollout.tolerate,
     fleetSize: reached.size + othersOnline.length,
     illAhead: ahead.filter((id) => illnessOf(id) !== undefined),
+    harmedByOthers: given.flatMap(({ id, isExcused }) => (harmedByOthers?.has(id) && !isExcused ? id : [])),
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
     later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each), readyFor: readySubjectsOf(each) })),

@@ -1,11 +1,17 @@
 /** Keeps the watch of the current stage, asks for its decision, and describes its progress. */
 
-import { cutOffText, failureText, timeoutText } from '../../../messaging/rules/rollout/report-verdict.js';
+import {
+  cutOffText,
+  failureText,
+  foreignHarmText,
+  timeoutText,
+} from '../../../messaging/rules/rollout/report-verdict.js';
 import { healthReasonOf, lossOf } from '../../../messaging/rules/rollout/reports.js';
 import { type InChange, inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { uncheckedText } from '../../../messaging/rules/rollout/unchecked.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { cached } from '../../../messaging/util/memoize.js';
+import { formatDuration } from '../../../messaging/util/words.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/wire/position.js';
 import {
   type ReportSummary,
@@ -21,6 +27,7 @@ import { lastChangeOf } from '../../model/transition.js';
 import type { Progress, RouterReports } from '../routers/index.js';
 import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
+import { type Neighbour, withoutForeignHarm } from './foreign-harm.js';
 import type { JudgedStage } from './next-step.js';
 import { originalsIn, type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -75,7 +82,13 @@ export class StageJudge {
   }
 
   /** @param drives whether the caller keeps the bake time running */
-  async judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
+  async judge(
+    leading: JudgeContext,
+    rollout: StagedRollout,
+    plan: RolloutPlan,
+    drives: boolean,
+    neighbours: readonly Neighbour[],
+  ): Promise<JudgedStage> {
     const { reports, counter, policy } = leading;
     const { model } = this.#storage;
     const watch = this.#watchOf(leading, rollout, drives);
@@ -86,11 +99,13 @@ export class StageJudge {
     if (this.#participants?.key !== key)
       this.#participants = { key, value: participantsOf(stage, reports.isInService) };
     const participants = this.#participants.value;
+    const own = withoutForeignHarm(this.reportsOn(leading, rollout, plan), neighbours);
     const { judged, awaited, unheard } = judgeStage(stage, participants, watch, {
       position,
       verdictOf,
       nowMs,
-      reports: new Map(this.reportsOn(leading, rollout, plan).map((each) => [each.id, each])),
+      reports: new Map(own.reports.map((each) => [each.id, each])),
+      harmedByOthers: own.harmed,
       mayBeOnline: (id) => reports.presence.mayBeOnline(id),
     });
     if (drives)
@@ -176,6 +191,10 @@ export function judgeStage(
   if (!isBaking) watch.wait(nowMs);
   const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs, timeoutMs) : { leftMs: bakeMs, unheard: [] };
   const isBaked = leftMs === 0 && unheard.length === 0;
+  const harmedByOthers = (facts.harmedByOthers ?? []).slice(0, rolloutListedMax).map((router) => ({
+    router,
+    reason: `the rollout of ${observation.harmedByOthers?.get(router)}`,
+  }));
   const progress = {
     state: ({ wait: 'waiting', fail: 'failed', add: 'baking', pass: isBaked ? 'passed' : 'baking' } as const)[
       decision.type
@@ -186,6 +205,7 @@ export function judgeStage(
       ...onlyNamed(facts, background, decision.type === 'pass' ? decision.untried : []),
     },
     ...(excused.length > 0 && { excused: [...excused] }),
+    ...(harmedByOthers.length > 0 && { harmedByOthers }),
   };
   const added = new Set(decision.type === 'add' && (isBaked || !decision.bakesFirst) ? decision.routers : []);
   const suspects = counted.filter(
@@ -197,11 +217,16 @@ export function judgeStage(
   const cause =
     decision.type === 'fail' && decision.unchecked
       ? uncheckedCause(decision.unchecked, counted)
-      : overdueText(facts, progress.routers, timeoutMs);
+      : decision.type === 'fail' && decision.isForeign
+        ? `${foreignHarmText(harmedByOthers)}, and has not recovered within ${formatDuration(timeoutMs)}`
+        : overdueText(facts, progress.routers, timeoutMs);
   const current = {
     progress,
     failedOn: [...suspects.map(({ id }) => id), ...excused.map(({ router }) => router)].slice(0, rolloutListedMax),
-    failure: decision.type === 'fail' ? { reason: failureText(progress, cause), spared: decision.spared } : undefined,
+    failure:
+      decision.type === 'fail'
+        ? { reason: failureText(progress, cause), spared: decision.spared, isForeign: decision.isForeign }
+        : undefined,
     canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
   };
   const judged = watch.settle(current, decision, Math.min(rollout.bakeMs, timeoutMs / 2), nowMs);

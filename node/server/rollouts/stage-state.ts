@@ -59,6 +59,8 @@ export interface StageFacts {
   readonly fleetSize: number;
   /** The routers that have become unhealthy since the start, and are not judged in this stage. */
   readonly illAhead: readonly string[];
+  /** The routers of the stages so far on which another rollout has harmed its own program. */
+  readonly harmedByOthers?: readonly string[];
   /** The watched routers that have fallen silent without the change, and the number of all watched ones. */
   readonly silent: readonly string[];
   readonly onlineAtStart: number;
@@ -88,6 +90,8 @@ export interface StageFailure {
   readonly isProvisional: boolean;
   /** The subjects that only rules without `health` have tried, if that is the cause. */
   readonly unchecked?: readonly string[];
+  /** Set if only the harm of another rollout has kept the stage from passing. The rollout then stands still. */
+  readonly isForeign?: boolean;
 }
 
 export type StageDecision =

@@ -11,6 +11,7 @@ import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
+import { patchFor } from '../../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -23,6 +24,7 @@ import {
 import { commandIdOf } from '../../model/entity-history.js';
 import {
   type EntityCommand,
+  isGateRaised,
   type ModelStore,
   prepareCreate,
   prepareDelete,
@@ -130,9 +132,13 @@ export class StageWrites {
     const commands = ((await this.#inverses(keep).catch(keep)) ?? []).toSorted(
       (one, other) => isLate(one) - isLate(other),
     );
+    const assigning = new Map(
+      this.#plan.writes.flatMap((each) => (each.changedConfigs ? [[entityKey(each), each]] : [])),
+    );
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
-      if (!router || !this.#hasKeys(router)) return this.#writeUnlessRetired(this.#keepingRevocation(command));
+      if (!router || !this.#hasKeys(router))
+        return this.#writeUnlessRetired(this.#keepingOthers(command, assigning.get(entityKey(subjectOf(command)))));
       throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
     };
     for (let from = 0; from < commands.length; from += inFlightMax)
@@ -199,16 +205,20 @@ export class StageWrites {
   }
 
   #commandAt(planned: PlannedWrite, at: number): EntityCommand {
-    const command = this.#keepingRevocation(commandOf(planned, this.#stamp(at + 1)));
+    const command = this.#keepingOthers(commandOf(planned, this.#stamp(at + 1)), planned);
     const hasStagedData = planned.shared || (planned.kind === 'config' && this.#rollout.replaced !== undefined);
     return hasStagedData ? endingStages(command) : command;
   }
 
-  /** A router that was revoked during the rollout must stay disabled. */
-  #keepingRevocation(command: EntityCommand): EntityCommand {
-    if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec === undefined) return command;
-    if (this.#deps.model.get('router', command.id)?.tags[revokedTag] === undefined) return command;
-    return { ...command, patch: { ...command.patch, spec: withoutField(command.patch.spec, 'disabled') } };
+  /** A router keeps the references that others have changed during the rollout, and stays disabled if it was revoked. */
+  #keepingOthers(given: EntityCommand, planned: PlannedWrite | undefined): EntityCommand {
+    const { model } = this.#deps;
+    if (given.type !== 'update' || given.kind !== 'router' || given.patch.spec === undefined) return given;
+    const changedConfigs =
+      planned?.changedConfigs && isGateRaised(model, 'parallel-rollouts') && planned.changedConfigs;
+    const command = changedConfigs ? { ...given, changedConfigs, version: null } : given;
+    if (model.get('router', given.id)?.tags[revokedTag] === undefined) return command;
+    return { ...command, patch: { ...given.patch, spec: withoutField(given.patch.spec, 'disabled') } };
   }
 
   /** The specs that the stages so far, from the one after `from`, give to routers whose configs they change. */
@@ -216,7 +226,12 @@ export class StageWrites {
     const due = this.#plan.writes.filter(
       ({ kind, stage }) => kind === 'router' && stage > from && stage <= this.#rollout.stage,
     );
-    return new Map(due.flatMap(({ id, patch: { spec } }) => (spec?.['configs'] === undefined ? [] : [[id, { spec }]])));
+    return new Map(
+      due.flatMap((write) => {
+        if (write.patch.spec?.['configs'] === undefined) return [];
+        return [[write.id, { spec: patchFor(this.#deps.model.get('router', write.id), write).spec ?? {} }]];
+      }),
+    );
   }
 
   #joinedConfigs(from: number): ReadonlySet<string> {

@@ -62,6 +62,8 @@ const rules: { readonly [Bucket in RecordBucket]: Rule<RecordTypes[Bucket]> } = 
   rollout: 'drop',
   rolloutPlan: 'drop',
   rolloutLock: 'drop',
+  endedRollouts: 'drop',
+  failedChanges: 'drop',
   rolloutPolicy: { gate: 'rollout-policy', merge: unlessPolicyWasSet },
   policyChanges: { gate: 'rollout-policy', merge: unlessPolicyWasSet },
   historyPruned: { merge: furthest },

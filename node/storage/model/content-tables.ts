@@ -90,8 +90,8 @@ export class ContentTables implements ContentStore {
     if (roots.length > 0) this.#statements?.insertHold.run(holder, id, roots.join());
   }
 
-  oldestHold(holder: Hold['holder'], except?: string): Hold | undefined {
-    return parseHold(this.#statements?.oldestHold.get({ holder, except: except ?? null }));
+  oldestHold(holder: Hold['holder'], except: readonly string[] = []): Hold | undefined {
+    return parseHold(this.#statements?.oldestHold.get({ holder, except: JSON.stringify(except) }));
   }
 }
 
@@ -126,9 +126,10 @@ function prepare(database: Connection) {
     ),
     insertHold: database.prepare<[string, string, string]>('INSERT INTO holds (holder, id, roots) VALUES (?, ?, ?)'),
     deleteHold: database.prepare<[string, string]>('DELETE FROM holds WHERE holder = ? AND id = ?'),
-    oldestHold: database.prepare<{ holder: string; except: string | null }, HoldRow>(
+    oldestHold: database.prepare<{ holder: string; except: string }, HoldRow>(
       `SELECT holder, id, roots FROM holds
-       WHERE holder = @holder AND (@except IS NULL OR instr(id, @except) != 1) ORDER BY sequence LIMIT 1`,
+       WHERE holder = @holder AND NOT EXISTS (SELECT 1 FROM json_each(@except) WHERE instr(holds.id, value) = 1)
+       ORDER BY sequence LIMIT 1`,
     ),
   };
 }

@@ -1,7 +1,9 @@
 /** Checks of a file that is to replace the model. */
+
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { plural } from '../../../messaging/util/words.js';
 import { formatPosition, relateTimelines } from '../../../messaging/wire/position.js';
+import { rolloutsOf } from '../../../messaging/wire/schemas/status.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';
 import { type Facts, heardOf, type RestoreAnswer, type RestoreFacts } from '../facts.js';
@@ -126,10 +128,10 @@ export const whatIsLost: Check = {
   remedy: 'The current model is backed up first; `quorate snapshot create` makes another copy.',
   answer: (facts, subject) =>
     withFile(({ differences }) => {
-      const rollout = heardOf(facts, facts.leader.id)?.status.rollout;
-      const ended = rollout === undefined ? '' : `; the running rollout of ${rollout.title} ends`;
+      const rollouts = rolloutsOf(heardOf(facts, facts.leader.id)?.status);
+      const ended = rollouts.map(({ title }) => `; the running rollout of ${title} ends`).join('');
       const said = `${differences.length === 0 ? 'the file contains the same entities as the model' : inWords(differences)}${ended}; ${journalCleared}`;
-      return differences.length === 0 && rollout === undefined ? ok(said) : warn(said);
+      return differences.length === 0 && rollouts.length === 0 ? ok(said) : warn(said);
     })(facts, subject),
 };
 

@@ -275,10 +275,18 @@ const appliedFilesSchema = z.object({
   routers: rolloutSchema.optional(),
   /** With stages, the completed rollout. */
   rollout: stagedRolloutSchema.optional(),
+  /** The unfinished rollouts that deliver a part of the files. `changes` lacks that part. */
+  leftTo: z.array(z.object({ id: z.string(), title: z.string() })).optional(),
+  /** With `--dry-run`: the refusal that an unfinished rollout would cause now. */
+  blockedBy: wireErrorSchema.optional(),
   /** With stages and `--dry-run`, the routers that each stage adds. */
   stages: z.array(z.object({ routers: z.array(z.string()) })).optional(),
   /** With stages and `--dry-run`, the changes that reach all their routers with the last stage. */
   unstaged: z.array(z.object({ kind: z.string(), id: z.string(), name: z.string() })).optional(),
+});
+const rolloutStatusSchema = rolloutViewSchema.extend({
+  /** Without a name, if several rollouts are unfinished: all of them. The other keys describe the oldest. */
+  rollouts: z.array(rolloutViewSchema).optional(),
 });
 const endedRolloutSchema = z.object({
   rollout: stagedRolloutSchema,
@@ -421,7 +429,12 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'model undo': {
     schema: undoneSchema,
     source: 'undoneSchema',
-    withFlag: { 'dry-run': undoPlanSchema.extend({ lostServices: lostServicesSchema.optional() }) },
+    withFlag: {
+      'dry-run': undoPlanSchema.extend({
+        lostServices: lostServicesSchema.optional(),
+        blockedBy: wireErrorSchema.optional(),
+      }),
+    },
     note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#types), with `lostServices` if there are any. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
   },
   events: {
@@ -452,7 +465,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   },
   apply: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   diff: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
-  'rollout status': { schema: rolloutViewSchema, source: 'rolloutViewSchema', note: watched },
+  'rollout status': { schema: rolloutStatusSchema, source: 'rolloutStatusSchema', note: watched },
   'rollout resume': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout promote': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout policy': { schema: policyViewSchema, source: 'policyViewSchema' },

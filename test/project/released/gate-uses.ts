@@ -263,6 +263,21 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await api.request('content.put', { blocks });
     return true;
   },
+  'parallel-rollouts': async ({ api }) => {
+    const ids = [newRequestId(), newRequestId()];
+    for (const id of ids) {
+      const write = { stage: 1, type: 'created', kind: 'service', id, patch: { name: id } } as const;
+      await api.request('rollout.start', {
+        id,
+        title: id,
+        input: '',
+        bakeMs: 0,
+        plan: { stages: [[]], writes: [write] },
+      });
+    }
+    for (const id of ids) await api.request('rollout.end', { id, as: 'undone' });
+    return true;
+  },
   'change-messages': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);
     return (await lastChange(scene))?.message === 'Öffnet';

@@ -1,5 +1,6 @@
 /** `quorate apply`, `diff` and `import`: change the model from files, or compare it with them. */
 
+import * as z from 'zod';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { applyFiles } from '../../../model/apply.js';
 import { diffFiles } from '../../../model/diff.js';
@@ -40,6 +41,20 @@ const inputSettings = {
     flag: 'prune',
     describe: 'Delete the entities of that set that are no longer in the files',
   }),
+  only: setting({
+    flag: 'only',
+    placeholder: 'TYPE,…',
+    describe: "Leave out all but these config types, their configs, and the routers' references to them",
+    schema: z.preprocess(
+      (given) =>
+        given === undefined
+          ? given
+          : String(given)
+              .split(',')
+              .map((each) => each.trim()),
+      z.array(z.string().min(1)).optional(),
+    ),
+  }),
   allowEmpty: switchSetting({
     flag: 'allow-empty',
     describe: 'Accept files and folders without entities; with --prune, this can delete the whole set',
@@ -67,6 +82,7 @@ export const applyCommand = defineCommand({
   examples: {
     'One router first, then a quarter, then all; undo the change if a stage fails': 'quorate apply -f fleet/',
     'Also delete what was removed from the folder': 'quorate apply -f fleet/ --applyset fleet --prune',
+    'The job of one team, whatever the others have committed': 'quorate apply -f fleet/ --only dns.v1',
     'Begin with the lab, and watch each stage for longer': 'quorate apply -f fleet/ --stages site=lab,50% --bake 5m',
     'To all routers at once; undo the change if one rejects it':
       'quorate apply -f web-proxy.yaml --stages none --undo-on-reject',

@@ -1,16 +1,17 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 
+import { anyText } from '../../../presentation/value-schemas.js';
 import {
   abortAndFollow,
   confirmAndPromote,
-  statusLines,
+  showRollouts,
   unfinished,
   watchRollout,
 } from '../../../rollout/flows/control.js';
 import { continueRollout, judgeRollout, printCompleted } from '../../../rollout/flows/follow.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { driveSettings, waitSettings } from '../../flags/rollout.js';
-import { always, defineGroup, defineSessionCommand } from '../../framework/command.js';
+import { always, argument, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
 const group = defineGroup({
   path: ['rollout'],
@@ -19,24 +20,29 @@ const group = defineGroup({
   examples: { 'Start a rollout': 'quorate apply -f fleet/' },
 });
 
+const args = {
+  name: argument({
+    placeholder: 'NAME',
+    describe: 'Which rollout, if several are unfinished; `quorate rollout status` shows the names',
+    schema: anyText.optional(),
+  }),
+};
+
 const statusCommand = defineSessionCommand({
   path: ['rollout', 'status'],
-  summary: 'Show the current or most recent staged rollout',
+  args,
+  summary: 'Show the unfinished rollouts, or the most recent one',
   settings: {
     watch: { ...watchSetting, describe: 'Follow the rollout until it ends or pauses; exit with 1 if it was undone' },
     ...clientSettings,
   },
   examples: { 'Wait for the outcome of a detached rollout': 'quorate rollout status --watch' },
-  async run(context, given, { client }) {
-    const { out } = context;
-    if (given.watch) return watchRollout(context, client);
-    const view = await out.during('Asking the leader', client.request('rollout.get', { details: true }));
-    out.result(view, () => statusLines(context, view));
-  },
+  run: (context, { watch, name }, { client }) => (watch ? watchRollout : showRollouts)(context, client, name),
 });
 
 const resumeCommand = defineSessionCommand({
   path: ['rollout', 'resume'],
+  args,
   summary: 'Continue a rollout that is paused, or whose command has ended',
   description:
     'The plan is in the model, so the files are not needed. The bake time of the current stage starts again, unless that stage has passed.',
@@ -44,7 +50,7 @@ const resumeCommand = defineSessionCommand({
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
   examples: { 'Continue, stage by stage': 'quorate rollout resume' },
   async run(context, given, { client }) {
-    const ended = await continueRollout(context, client, await unfinished(client), {
+    const ended = await continueRollout(context, client, await unfinished(client, given.name), {
       ...given,
       timeoutMs: given.waitTimeoutMs,
     });
@@ -54,6 +60,7 @@ const resumeCommand = defineSessionCommand({
 
 const promoteCommand = defineSessionCommand({
   path: ['rollout', 'promote'],
+  args,
   summary: 'Complete a rollout at once, without its remaining stages and bake times',
   description: 'It then waits for the routers.',
   changes: always,
@@ -72,11 +79,12 @@ const promoteCommand = defineSessionCommand({
 
 const abortCommand = defineSessionCommand({
   path: ['rollout', 'abort'],
+  args,
   summary: 'Stop a rollout, and undo all that it has written',
   changes: always,
   settings: { ...clientSettings, yes: yesSetting },
   examples: { 'Return the routers of the stages to the previous state': 'quorate rollout abort' },
-  run: (context, _given, { client }) => abortAndFollow(context, client),
+  run: (context, { name }, { client }) => abortAndFollow(context, client, name),
 });
 
 export const rolloutCommands = [group, statusCommand, resumeCommand, promoteCommand, abortCommand];

@@ -11,6 +11,7 @@ import {
   isPaused,
   isReturning,
   isUnfinished,
+  type RolloutSummary,
   type RolloutView,
   type StagedRollout,
 } from '../../../../messaging/wire/schemas/stages.js';
@@ -18,6 +19,7 @@ import { formatCount, formatTime, plural } from '../../../presentation/format.js
 import { messageText } from '../../../presentation/past-changes.js';
 import {
   causeText,
+  heldText,
   pausedText,
   returnText,
   rollCallText,
@@ -39,6 +41,8 @@ import { sentenceLines } from './text.js';
 interface RolloutProps {
   readonly pane: Pane;
   readonly rollout: RolloutData;
+  /** The unfinished rollouts, if there are several. */
+  readonly all: readonly RolloutSummary[];
   /** Description of the change; empty if the console does not know it. */
   readonly what: string;
   readonly routers: RouterData;
@@ -49,7 +53,7 @@ interface RolloutProps {
   readonly policy: string | null;
 }
 
-export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, policy }: RolloutProps) {
+export function RolloutScreen({ pane, rollout, all, what, routers, ended, isUndo, policy }: RolloutProps) {
   const viewport = useViewport();
   const { width } = viewport;
   // The bar and its legend mean nothing when they are read aloud.
@@ -81,6 +85,9 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
   return (
     <Box flexDirection="column">
       {ended === null ? null : <Lines lines={outcomeLines(ended, width)} width={width} height={outcomeRows} />}
+      {all.map((each) => (
+        <Line key={each.id} spans={listedSpans(each, each.id === running?.id, viewport.keyOf('next'))} width={width} />
+      ))}
       <Heading title={title} info={info} width={width} />
       <Line spans={running === null ? overall : stageSpans(running)} width={width} />
       <Line spans={value === null ? [] : countSpans(value, !spoken && !isUndo, isUndo)} width={width} />
@@ -93,6 +100,16 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );
+}
+
+function listedSpans(rollout: RolloutSummary, isShown: boolean, nextKey: string | null | undefined): Spans {
+  const { title, startedBy, stage, stages, undoing, driven, paused } = rollout;
+  const how = undoing ? 'being undone' : paused ? 'paused' : driven ? 'running' : 'standing still';
+  return [
+    { text: ` ${isShown ? '▶' : ' '} ${title}`, ...(isShown && { tone: 'strong' }) },
+    { text: `  ${how}`, tone: undoing || !driven ? 'warn' : 'info' },
+    dim(`, ${stageText(stage, stages)}, by ${startedBy}${isShown && nextKey ? `  (${nextKey}: next)` : ''}`),
+  ];
 }
 
 const undoSpans: Spans = [dim(' The routers below show the progress of the undo, not of the change.')];
@@ -133,6 +150,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
       `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
     );
   if (isReturning(rollout)) return line('info', returnText(rollout.returning));
+  if (rollout.heldBy !== undefined) return line('info', heldText(rollout.heldBy));
   if (rollout.stage === 0) return line('info', rollCallText);
   if (progress === null) return line('info', 'writing');
   return line('info', [stageStateText(progress) + excused, ...withoutChangeText(progress.routers)].join('; '));

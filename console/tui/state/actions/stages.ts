@@ -179,7 +179,8 @@ export function takeRolloutStarted(state: State, { number, outcome }: MessageOf<
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
   const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
   const keptIn = dialog && editFileOf(state);
-  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }) }]];
+  const chosen = dialog === null ? shown : { ...shown, rollout: { ...shown.rollout, chosen: outcome.value.id } };
+  return [chosen, [...effects, { type: 'drive-rollout', rollout: outcome.value, ...(keptIn && { keptIn }) }]];
 }
 
 /** An edit counts as stored only when its rollout is complete. */

@@ -5,7 +5,9 @@
 
 import { endOfRollout } from '../../../../messaging/rules/rollout/events.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { RolloutSummary } from '../../../../messaging/wire/schemas/stages.js';
 import { type EndedRollout, isUnfinished } from '../../../../messaging/wire/schemas/stages.js';
+import { rolloutsOf } from '../../../../messaging/wire/schemas/status.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
@@ -25,9 +27,34 @@ export function pollRollout(state: State): Step<State> {
   const asking = { ...state, rollout: { ...rollout, pending: 1 } };
   const shown = rollout.staged?.rollout;
   if (rollout.of === null && (servingStatus(state)?.rollout !== undefined || (shown != null && isUnfinished(shown))))
-    return [asking, [pollRequest({ verb: 'rollout.get', params: { details: rollout.staged?.details === undefined } })]];
+    return [
+      asking,
+      [
+        pollRequest({
+          verb: 'rollout.get',
+          params: { id: shownId(state), details: rollout.staged?.details === undefined },
+        }),
+      ],
+    ];
   const params = { position: rollout.of ?? undefined, prompt: true, list: 'unconcerned' } as const;
   return [asking, [pollRequest({ verb: 'routers.rollout', params })]];
+}
+
+/** A rollout that is shown stays until its end has been seen. */
+function shownId(state: State): string | undefined {
+  const { chosen, staged } = state.rollout;
+  if (staged?.rollout && isUnfinished(staged.rollout)) return staged.rollout.id;
+  return rolloutsOf(servingStatus(state)).some(({ id }) => id === chosen) ? chosen : undefined;
+}
+
+/** The unfinished rollouts that the screen lists above the one that it shows. A single one needs no list. */
+export function listedRollouts(state: State): readonly RolloutSummary[] {
+  const all = rolloutsOf(servingStatus(state));
+  return state.rollout.of === null && all.length > 1 ? all : [];
+}
+
+export function showRollout(state: State, chosen: string | undefined): Step<State> {
+  return pollRollout({ ...state, rollout: { ...unread, of: null, value: null, chosen } });
 }
 
 /** The outcome of the last staged rollout; null if none is known, or if the next one has started. */
@@ -55,9 +82,11 @@ export function followsUndo(state: State): boolean {
 }
 
 /** The routers of the stages never change, so they are read once for each rollout. */
-export function takeStagedRollout(state: State, { outcome }: AnswerTo<'rollout.get'>): State {
+export function takeStagedRollout(state: State, { request, outcome }: AnswerTo<'rollout.get'>): State {
   const { rollout, now } = state;
   if (rollout.of !== null) return state;
+  // The operator has chosen another rollout since the request.
+  if (request.params.id !== shownId(state)) return { ...state, rollout: { ...rollout, pending: 0 } };
   if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
   const view = outcome.value;
   const isSame =

@@ -7,6 +7,7 @@ import { editHere, openChanges, openRollout, undoHere } from '../commands/model.
 import { applyFilter, openQuickFixes, setFilter, togglePause } from '../commands/view.js';
 import { windowsMinutes } from '../data/metrics.js';
 import { chooseKind, kindsOf } from '../data/model-data.js';
+import { listedRollouts, showRollout } from '../data/rollout.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
 import { copyTextOf } from '../lists/copy.js';
 import { saveRows, toggleMark } from '../lists/marks.js';
@@ -204,6 +205,11 @@ function sideways(state: State, by: 1 | -1): Step<State> {
     // Null stands for the current leader.
     const choices = [null, ...[...state.nodes.keys()].sort(byText)];
     return [withView(state, { metricsOf: after(choices.includes(metricsOf) ? metricsOf : null, choices) ?? null }), []];
+  }
+  if (placeOf(state).screen === 'rollout') {
+    const ids = listedRollouts(state).map(({ id }) => id);
+    const { staged, chosen } = state.rollout;
+    return ids.length === 0 ? [state, []] : showRollout(state, after(staged?.rollout?.id ?? chosen, ids));
   }
   const kinds = kindsOf(state).map((each) => each.kind);
   return chooseKind(state, after(state.model.kind, kinds) ?? state.model.kind);

@@ -5,14 +5,16 @@ import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/sche
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
+import { storedPlanOf } from '../../../model/index.js';
 import type { Context } from '../../context/index.js';
 import type { BaselineBarrier } from '../../leader/baseline-barrier.js';
 import { ConfigHistory } from '../../rollouts/config-history.js';
 import { givenPlan } from '../../rollouts/read-plan.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
+import type { LeaderContext } from '../../rollouts/rollout-driver.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
 import { runningConfigs, withVerdicts } from '../../rollouts/running-configs.js';
-import type { LeaderContext, StagedRollouts } from '../../rollouts/staged-rollouts.js';
+import type { StagedRollouts } from '../../rollouts/staged-rollouts.js';
 import { missingView } from '../../routers/index.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
@@ -91,9 +93,9 @@ export function rolloutVerbs(
     overridesPolicy: policy.isOverridden(request),
   });
 
-  const rolloutTimer = new RolloutTimer(context, async () => {
-    if (barrier.isOpen) await stagedRollouts.attend((from) => leading({ from }));
-  });
+  const rolloutTimer = new RolloutTimer(context, () =>
+    barrier.isOpen ? stagedRollouts.attendance((from) => leading({ from })) : [],
+  );
 
   function refuseUndeliverable(plan: RolloutPlan): void {
     const payloadBytesMax = context.connections.service.info?.max_payload ?? Infinity;
@@ -124,17 +126,22 @@ export function rolloutVerbs(
       );
     },
     'rollout.advance': async (params, context) => {
-      if (context.isDeployKey) (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(), false);
+      if (context.isDeployKey)
+        (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), false);
       return stagedRollouts.advance(leading(context), params);
     },
     'rollout.end': async (params, context) => {
       if (context.isDeployKey)
-        (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(), params.as === 'undone');
+        (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), params.as === 'undone');
       return stagedRollouts.end(leading(context), params);
     },
     'rollout.get': async (params, context) => {
       const view = await stagedRollouts.view(leading(context), params);
       return params.policy ? { ...view, policy: policy.view() } : view;
+    },
+    'rollout.plan': async ({ id }) => {
+      await readBarrier(replica());
+      return () => ({ plan: storedPlanOf(context.storage.model, id) ?? null });
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
   } satisfies Partial<ApiHandlers>;

@@ -5,7 +5,8 @@ import { Model } from '../../../core/model/support.js';
 
 function hashAfter(hasGate: boolean, write: (store: ModelStore) => void): string {
   const { store } = new Model();
-  if (hasGate) store.putRecord('gate', 'whole-comparison', { version: 11, index: 1, at: 1 });
+  for (const gate of hasGate ? ['whole-comparison', 'parallel-rollouts'] : [])
+    store.putRecord('gate', gate, { version: 11, index: 1, at: 1 });
   write(store);
   return modelHash(store);
 }

@@ -124,7 +124,11 @@ test.serial('a recent command keeps its values up to the ceiling, and a rollout 
   const model = begun();
   model.apply(gate);
   const large = new LargeChanges();
-  const store = { largeChanges: () => large, record: model.store.record.bind(model.store) };
+  const store = {
+    largeChanges: () => large,
+    record: model.store.record.bind(model.store),
+    records: model.store.records.bind(model.store),
+  };
   const add = (partOf: string, index: number, bytes: number): void =>
     large.add({ index, requestId: nthRequestId(partOf, index), partOf }, bytes, false);
   add('import', 1, 2 * journalBytesMax);

@@ -66,11 +66,12 @@ test('every command has a summary without a full stop, and examples that begin w
   }
 });
 
-test('a flag has the same arity and alias in all commands, apart from `diff --routers`', (t) => {
+test('a flag has the same arity and alias in all commands, apart from `diff --routers` and `model undo --only`', (t) => {
   const shapes = new Map<string, string>();
   for (const command of commands) {
     for (const { flag, placeholder, alias } of allSettings(command)) {
-      if (flag === undefined || (flag === 'routers' && command.path.join() === 'diff')) continue;
+      if (flag === undefined || ['diff routers', 'model undo only'].includes([...command.path, flag].join(' ')))
+        continue;
       const shape = JSON.stringify({ takesValue: placeholder !== undefined, alias });
       t.is(shapes.get(flag) ?? shape, shape, `--${flag} of ${command.path.join(' ')}`);
       shapes.set(flag, shape);

@@ -14,7 +14,7 @@ const stateAt = (row: number, hash: string): ConfigState => ({
 });
 const states = [stateAt(1, 'old'), stateAt(3, 'new')];
 const history: History = {
-  rollout: undefined,
+  rollouts: [],
   rowOf: ({ index }) => (index >= 3 ? Infinity : index),
   statesOf: () => states,
   assignmentsOf: () => [{ row: -Infinity, configs: ['web'] }],

@@ -70,7 +70,7 @@ test('a rollout of 0.6.0 keeps what it has recorded of its unhealthy routers', (
   t.like(conditionsIn({ ...firstStage, unhealthy: ['a'] })('a'), { wasUnhealthy: true, unhealthyAtStage: true });
 });
 
-test('a rollout has stalled if it stands still, or has had no driver for a minute', (t) => {
+test('a rollout has stalled if it is paused, stands still, or has had no driver for a minute', (t) => {
   const drive = { timeoutMs: 1 };
   for (const [given, undrivenMs, expected] of [
     [{ drive }, 59_999, false],
@@ -78,7 +78,7 @@ test('a rollout has stalled if it stands still, or has had no driver for a minut
     [{}, 60_000, true],
     [{ drive, halted: 'failed' }, 0, true],
     [{ drive: { ...drive, detach: true } }, 60_000, false],
-    [{ drive: { ...drive, untilStage: 1 }, passed: 1 }, 60_000, false],
+    [{ drive: { ...drive, untilStage: 1 }, passed: 1 }, 0, true],
     [{ state: 'undoing' }, 60_000, false],
   ] as const)
     t.is(hasStalled({ ...firstStage, ...given }, undrivenMs), expected, JSON.stringify(given));

@@ -18,6 +18,8 @@ const expected: Record<Exclude<RecordBucket, 'key' | 'hosts'>, string> = {
   rollout: '',
   rolloutPlan: '',
   rolloutLock: '',
+  endedRollouts: '',
+  failedChanges: '',
   historyRange: 'held saved',
   historyPruned: 'held saved',
   deletedRouter: 'held saved',

@@ -1,0 +1,46 @@
+/**
+ * Harm counts against the rollout that has changed the ill program. Other rollouts judge the router without that program, but
+ * do not pass while the harm lasts. Pure.
+ */
+
+import { activePrograms, type ProgramReport, withoutPrograms } from '../../../messaging/rules/rollout/programs.js';
+import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import type { Progress } from '../routers/presence/router-views.js';
+import { conditionsIn, programKeyOf } from './router-state.js';
+
+/** What another rollout has changed so far. */
+export interface Neighbour {
+  readonly rollout: StagedRollout;
+  /** Undefined for a router that it has not reached. */
+  readonly typesOn: (router: string) => ReadonlySet<string> | undefined;
+}
+
+/** `harmed` has the routers whose harm is unresolved, each with the title of the rollout that has done it. */
+export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied' | 'presence'>>(
+  all: readonly Report[],
+  neighbours: readonly Neighbour[],
+): { readonly reports: readonly Report[]; readonly harmed: ReadonlyMap<string, string> } {
+  const harmed = new Map<string, string>();
+  const reports = neighbours.reduce((before, { rollout, typesOn }) => {
+    const conditionOf = conditionsIn(rollout);
+    return before.map((report) => {
+      const { id, applied, presence } = report;
+      if (!applied?.namesPrograms || (applied.health?.healthy !== false && applied.rejectedCount === 0)) return report;
+      const ill = activePrograms(applied).filter(
+        ({ types, health, rejected }) =>
+          (health?.healthy === false || rejected.length > 0) && types.some((type) => typesOn(id)?.has(type)),
+      );
+      const faults = conditionOf(id).programFaults;
+      const isNew = (program: ProgramReport): boolean => {
+        const key = programKeyOf(program);
+        return (
+          faults !== undefined && ![faults.unhealthyAtStage, ...faults.rejecting].some((keys) => keys.includes(key))
+        );
+      };
+      const isExcused = rollout.excused?.some(({ router }) => router === id);
+      if (presence === 'online' && !isExcused && ill.some(isNew)) harmed.set(id, rollout.title);
+      return ill.length === 0 ? report : { ...report, applied: withoutPrograms(applied, ill) };
+    });
+  }, all);
+  return { reports, harmed };
+}
