@@ -4,6 +4,7 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { judgeCommand } from '../../messaging/rules/rollout/command-verdict.js';
 import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
+  applyStateOf,
   healthReasonOf,
   heldRemedy,
   isHeld,
@@ -49,7 +50,8 @@ export async function retryRouters(
 
   const named = namedRouters(await allRouters(client), given.id);
   const before = named.filter(
-    (view) => needsRetry(reportOf(view)) || (given.id !== undefined && isUnhealthyAgent(reportOf(view))),
+    (view) =>
+      needsRetry(reportOf(view)) || (given.id !== undefined && (isUnhealthyAgent(reportOf(view)) || onlyWaits(view))),
   );
   for (const line of editLines(before)) out.warn(line);
   await ask(client, before);
@@ -78,6 +80,9 @@ export async function retryRouters(
         : `${given.id} rejects nothing and reports no drift.`,
   );
 }
+
+const onlyWaits = (view: RouterView): boolean =>
+  view.applied?.window?.waiting !== undefined && !needsRetry(reportOf(view)) && !isUnhealthyAgent(reportOf(view));
 
 function editsOf(routers: readonly RouterView[]) {
   return routers.flatMap((view) => {
@@ -139,6 +144,12 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     if ((report ?? before)?.health?.healthy === false)
       outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
+    else if (onlyWaits(view))
+      outcome[
+        routers.some((now) => now.id === router && now.online && applyStateOf(now) === 'applied')
+          ? 'applied'
+          : 'pending'
+      ].push(router);
     else if (!needsRetry(before) && report?.health?.healthy !== true) {
       if (report?.retries === before?.retries) outcome.reloading.push(router);
       outcome.unrepaired.push({ router, reason: healthReasonOf(report ?? before) });

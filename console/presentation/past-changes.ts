@@ -41,7 +41,7 @@ export function undoPartsText(total: number): string {
  */
 export function changeText(change: PastChange): string {
   const undo = change.undoes === undefined ? '' : `[undo of ${change.undoes}] `;
-  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${undo}${messageText(change)}${effectText(change)}`;
+  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${change.now ? '[now] ' : ''}${undo}${messageText(change)}${effectText(change)}`;
 }
 
 /** The message of a change in quotes, followed by a space. Empty if it has none. */

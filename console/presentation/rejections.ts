@@ -10,6 +10,7 @@ import {
   type RouterReason,
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
+import { waitingText } from '../../messaging/rules/rollout/windows.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
@@ -85,6 +86,12 @@ export function withRouterReasons(
       `${who(duplicated.count, 'has', 'have')} a second process with the same id, which is refused (${namesOf(duplicated, commands)}).`,
       'Stop one of the two. If one machine is a copy of the other, give it its own id, key and directory.',
     );
+  if (leader?.routers.offWindow !== undefined)
+    add(
+      'routers-off-window',
+      `${who(leader.routers.offWindow.count, 'does', 'do')} not take changes in the window as intended (${causesOf(leader.routers.offWindow, commands)}).`,
+      "Check the router's clock, its time zone data and its version. If it is switched off during its window, give it another window.",
+    );
   if (missing !== undefined) found.push(missingReason(missing, commands));
   if (notServing !== undefined) found.push(notServingReason(notServing, commands));
   if (drifted !== undefined) found.push(driftReason(drifted, commands));
@@ -145,7 +152,9 @@ function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: Pick
       code: 'rollout-running',
       level: 'info',
       node: null,
-      sentence: paused ? `${what} is paused after ${at}${pausedText(summary, nowMs)}.` : `${what} is at ${at}.`,
+      sentence: paused
+        ? `${what} is paused after ${at}${pausedText(summary, nowMs)}.`
+        : `${what} is at ${at}${summary.waiting ? `, and waits for a window (${waitingText(summary.waiting)})` : ''}.`,
       remedy: paused ? `Continue it: ${rollout('resume')}` : `Follow it: ${rollout('status')}`,
     };
   return {

@@ -2,6 +2,7 @@
 
 import { excusedText, foreignHarmText } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
+import { waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
@@ -38,6 +39,8 @@ export function indirectHarmWarnings(progress: StageProgress | null | undefined)
 
 export function stageStateText({ state, bakeLeftMs, routers, harmedByOthers }: StageProgress): string {
   if (state === 'waiting' && harmedByOthers) return `waiting, because ${foreignHarmText(harmedByOthers)}`;
+  if (state === 'waiting' && routers.waiting && routers.counts.pending === 0)
+    return `waiting for a window: ${waitingText(routers.waiting)}`;
   if (state === 'waiting' && routers.silent && routers.counts.pending === 0) return 'waiting';
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;

@@ -1,6 +1,7 @@
 /** Plans the writes that make the model match the files. Pure. */
 
 import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { hasReferences } from '../../messaging/contents/references.js';
 import { merge, patchBetween } from '../../messaging/rules/model/patch.js';
 import { checkVersion, referencesOf } from '../../messaging/rules/model/rules.js';
@@ -110,7 +111,7 @@ class ApplyPlanning {
   }
 
   plan(manifests: readonly Manifest[]): ApplyPlan {
-    const matched = this.#matched(manifests);
+    const matched = this.#matched(manifests).map((each) => this.#withWindow(each));
     this.#pruned = new Map(this.#surplus().map((entity) => [entityKey(entity), entity]));
     const { early = [], late = [] } = Object.groupBy(inWritingOrder(matched), ({ manifest }) =>
       byReferences(manifest.kind, 'router') < 0 ? 'early' : 'late',
@@ -122,7 +123,7 @@ class ApplyPlanning {
     if (only === undefined) this.#write(selected);
     else this.#writeReferences(selected.filter(({ manifest }) => manifest.kind === 'router'));
     const compared = matched.filter(({ manifest, held }) => isAmong(only, manifest) || held?.kind === 'router');
-    const unchanged = compared.length - this.#steps.length;
+    const unchanged = compared.length - new Set(this.#steps.map(({ entity }) => entityKey(entity))).size;
     this.#prune();
     return {
       steps: this.#steps,
@@ -131,6 +132,29 @@ class ApplyPlanning {
       notes: [...new Set(this.#notes)],
       after: this.#trial.all(),
     };
+  }
+
+  /** A window is written first, so that it holds for the data of the same files. */
+  #withWindow({ manifest, held }: Match): Match {
+    const window = manifest.spec['window'] ?? null;
+    if (held?.kind !== 'router' || this.#options.only || isDeepStrictEqual(window, held.spec['window'] ?? null))
+      return { manifest, held };
+    try {
+      const version = this.#options.overwrite ? undefined : manifest.version;
+      const entity = this.#trial.tryUpdate(held, { spec: { window } }, version);
+      this.#trial.put(entity);
+      this.#add({
+        type: 'updated',
+        kind: 'router',
+        entity,
+        before: held,
+        fields: fieldChanges(held, entity),
+        version: held.version,
+      });
+      return { manifest: { ...manifest, version: version && entity.version }, held: entity };
+    } catch (error) {
+      throw located(manifest, toQuorateError(error));
+    }
   }
 
   #write(matched: readonly Match[]): void {

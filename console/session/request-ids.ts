@@ -13,9 +13,14 @@ import { type ApiVerb, apiVerbs } from '../../messaging/wire/schemas/api.js';
 /**
  * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the
  * error names a command that shows the outcome.
- * @param overridePolicy is sent with every change
+ * @param overridePolicy is sent with every change, and so is `now`
  */
-export function withRequestIds(client: ApiClient, given: string = newRequestId(), overridePolicy?: string): ApiClient {
+export function withRequestIds(
+  client: ApiClient,
+  given: string = newRequestId(),
+  overridePolicy?: string,
+  now?: boolean,
+): ApiClient {
   let changes = 0;
   return {
     ...client,
@@ -29,7 +34,13 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
       const isOwn = requestId === given ? /-\d+$/.test(given) : requestId.startsWith(`${given}-`);
       const partOf = isOwn ? given : undefined;
       try {
-        return await client.request(verb, params, { overridePolicy, ...options, requestId, partOf });
+        return await client.request(verb, params, {
+          overridePolicy,
+          ...(now && { now }),
+          ...options,
+          requestId,
+          partOf,
+        });
       } catch (error) {
         // A request that is confirmed again keeps its number, so that a repeated command finds its operation.
         if (toQuorateError(error).code === 'plan-changed') changes -= 1;

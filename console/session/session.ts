@@ -50,6 +50,7 @@ export async function withSession<T>(
     readonly requestId?: string | undefined;
     readonly overridePolicy?: string | undefined;
     readonly message?: string | undefined;
+    readonly now?: boolean | undefined;
     readonly speaksAs?: 'controller';
   },
   work: (session: Session) => Promise<T>,
@@ -97,7 +98,7 @@ export async function withSession<T>(
     });
     const patient = withPatience(withVersionFloor(client), given.timeoutMs);
     const noted = withMessage(patient, given.message, (text) => context.out.warn(text));
-    return await work({ client: withRequestIds(noted, given.requestId, given.overridePolicy), connection });
+    return await work({ client: withRequestIds(noted, given.requestId, given.overridePolicy, given.now), connection });
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
     if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')

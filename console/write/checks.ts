@@ -8,6 +8,7 @@ import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/regis
 import { overlapError } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
+import { ignoredWindowError, ignoresWindow } from '../../messaging/rules/rollout/windows.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
@@ -15,6 +16,7 @@ import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../messaging/wire/kinds/window.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { entityRules } from '../entity-rules.js';
@@ -50,6 +52,8 @@ interface Check {
 const never = (): boolean => false;
 const isTaggedRouter = ({ kind, patch }: IntendedWrite): boolean =>
   kind === 'router' && Object.keys(patch.tags ?? {}).length > 0;
+const hasWindow = ({ kind, type, patch }: IntendedWrite): boolean =>
+  kind === 'router' && type !== 'deleted' && patch.spec?.['window'] != null;
 const isLarge = ({ kind, patch }: IntendedWrite): boolean => hasLargeData(kind, patch.spec);
 const hasUnquotedData = ({ kind, unquoted = [] }: IntendedWrite): boolean => kind === 'config' && unquoted.length > 0;
 
@@ -58,6 +62,7 @@ export const writeChecks = {
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
   'plain-readers': { concernsNew: never, run: plainReaders },
+  windows: { concernsNew: hasWindow, run: windows },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
   delivery: {
     concernsNew: affectsRouters,
@@ -115,6 +120,17 @@ async function plainReaders({ state: { client, leader }, change: { steps, before
   if (steps.length === 0 || !after.some((entity) => referencesOf(entity).length > 0)) return [];
   const { routers } = await readPlainReaders(client, leader);
   return [plainReaderRefusal(before, after, (id) => routers.has(id)) ?? []].flat();
+}
+
+/** Refuses a window before the first write, because the leader would refuse it halfway. */
+async function windows({ state: { client, leader }, intent }: Facts): Promise<Findings> {
+  const ids = new Set(intent.writes.filter(hasWindow).map(({ id }) => id));
+  if (ids.size === 0) return [];
+  if (!leader.gates.includes('windows')) return [new QuorateError('gate-closed', 'windows are not enabled yet')];
+  const suspects = (await allRouters(client)).filter((view) => ids.has(view.id) && ignoresWindow(view));
+  const held = routersById(suspects.length > 0 ? await allOfKind(client, 'router') : []);
+  const ignoring = suspects.flatMap(({ id }) => (windowsOf(held.get(id)) ? [] : id));
+  return ignoring.length > 0 ? [ignoredWindowError(ignoring)] : [];
 }
 
 /** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */

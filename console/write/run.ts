@@ -39,6 +39,7 @@ import { uploadFiles } from './upload-files.js';
 export interface RunSettings extends Operator, WaitSettings, Partial<Pick<ConfirmFlags, 'dryRun' | 'yes'>> {
   /** The value of `--stages`. */
   readonly stages?: unknown;
+  readonly now?: boolean | undefined;
 }
 
 /**
@@ -194,12 +195,12 @@ async function reportRollout(
 async function rollOut(
   context: CommandContext,
   state: RolloutState,
-  { waitTimeoutMs, requestId }: RunSettings,
+  { waitTimeoutMs, requestId, now }: RunSettings,
   { staging, input }: Intent,
   { continues, staged }: WritePlan,
 ): Promise<CompletedRollout | null> {
   const { client } = state;
-  const drive = { ...staging, timeoutMs: waitTimeoutMs };
+  const drive = { ...staging, timeoutMs: waitTimeoutMs, now };
   let last: CompletedRollout | null = null;
   for (const each of continues ?? []) {
     const paused = pausedRefusal(each.rollout, staging?.untilStage);

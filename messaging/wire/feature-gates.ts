@@ -134,6 +134,10 @@ export const featureGates = {
     since: 15,
     summary: 'Up to eight rollouts that share no entity and no program may be unfinished at a time.',
   },
+  windows: {
+    since: 15,
+    summary: 'A router may have windows, outside which it takes only a change with `--now`.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

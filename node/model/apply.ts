@@ -39,6 +39,7 @@ import { collect, putBlocks, referenceRefusal } from './contents.js';
 import { recordDeletedRouter } from './deleted-routers.js';
 import { putDivergences } from './divergences.js';
 import { applyEntityCommand, type EntityChange, isRepeated } from './entities.js';
+import { commandIdOf } from './entity-history.js';
 import { isGateRaised, raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
@@ -47,8 +48,16 @@ import { trimJournal, trimSliceBytes } from './journal-trim.js';
 import { markKeysRestored, migrateKeyTags, recordHosts, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
-import { putRollout, rolloutConflict, unfinishedRollouts } from './rollout.js';
-import { judgeRollout, judgeWrite, mayChangeRouters, policyOf, putPolicy } from './rollout-policy.js';
+import { putRollout, rolloutConflict, unfinishedRollouts, writerOf } from './rollout.js';
+import {
+  judgeRollout,
+  judgeWrite,
+  markCommand,
+  mayChangeRouters,
+  policyOf,
+  putPolicy,
+  recordApplied,
+} from './rollout-policy.js';
 import type { ChangeRow, HistoryRange, JournalRow, ModelMeta, ModelStore } from './store.js';
 import { beginTimeline, continueTimeline } from './timeline.js';
 
@@ -207,11 +216,16 @@ class Batch {
         if (refusal !== undefined)
           return { type: 'refused', index: this.index, code: refusal.code, message: refusal.message };
         verdict.record?.();
+        if (command.rollout.now)
+          markCommand(this.store, 'nowCommand', writerOf(command.rollout), command.rollout.startedAt);
         return { type: 'rollout', index: this.index };
       }
       case 'policy.put':
         putPolicy(this.store, command.change);
         this.policy = undefined;
+        return { type: 'nothing', index: this.index };
+      case 'policy.applied':
+        recordApplied(this.store, command);
         return { type: 'nothing', index: this.index };
       case 'host.record':
         recordHosts(this.store, command);
@@ -277,6 +291,7 @@ class Batch {
     const { type, entity, replaced } = result;
     // The outcome is not recorded in the journal, because a retry would not change anything either.
     if (type === 'unchanged') return { type, index, entity };
+    if (command.now) markCommand(this.store, 'nowCommand', commandIdOf(command), command.at);
     recordRegistrarWrite(this.store, command, entity);
     recordDeletedRouter(this.store, command, entity);
     const change: ChangeRow = {
@@ -312,7 +327,7 @@ class Batch {
   private applyWithinPolicy(command: EntityCommand): EntityChange {
     if (command.rollout !== undefined || !mayChangeRouters(command)) return applyEntityCommand(this.store, command);
     if (this.policy === undefined) this.policy = policyOf(this.store);
-    const verdict = this.policy && judgeWrite(this.store, this.policy, command);
+    const verdict = this.policy && judgeWrite(this.store, this.policy, command, this.index);
     if (verdict?.refusal) return { ok: false, code: verdict.refusal.code, message: verdict.refusal.message };
     const result = applyEntityCommand(this.store, command);
     if (result.ok) verdict?.record?.();

@@ -52,6 +52,8 @@ export interface Stamp {
    */
   readonly fleet?: { readonly limit: number; readonly offline: readonly string[] };
   readonly overridesPolicy?: true;
+  /** Set if routers apply the write also outside their windows. Needs the gate `windows`. */
+  readonly now?: true;
   /** The operator's line for the history. Needs the gate `change-messages`. */
   readonly message?: string | undefined;
   /** The formatted position of the change that this write takes back. Needs the gate `undo-marks`. */
@@ -131,6 +133,14 @@ export interface RolloutPutCommand {
 export interface PolicyPutCommand {
   readonly type: 'policy.put';
   readonly change: PolicyChange;
+}
+
+/** Begins the bake time of routers that have applied a write in their window. Needs the gate `windows`. */
+export interface PolicyAppliedCommand {
+  readonly type: 'policy.applied';
+  /** Each with the index of that write. */
+  readonly routers: readonly (readonly [router: string, index: number])[];
+  readonly at: number;
 }
 
 /** Updates the record of a member, for example after its upgrade. Ignored for a controller that is not a member. */
@@ -215,6 +225,7 @@ export type Command =
   | OperationPutCommand
   | RolloutPutCommand
   | PolicyPutCommand
+  | PolicyAppliedCommand
   | MemberDescribeCommand
   | TimelineBeginCommand
   | TimelineContinueCommand
@@ -274,7 +285,7 @@ export function encodeCommand(command: Command): Uint8Array {
 }
 
 function optionsOf(command: EntityCommand): object {
-  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, message, undoes } = command;
+  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy, now, message, undoes } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const changedConfigs = command.type === 'update' ? command.changedConfigs : undefined;
   return {
@@ -286,6 +297,7 @@ function optionsOf(command: EntityCommand): object {
     leadership,
     fleet,
     overridesPolicy,
+    now,
     message,
     undoes,
   };
@@ -325,6 +337,8 @@ function layOut(command: Command): unknown[] {
       ];
     case 'policy.put':
       return [featureGates['rollout-policy'].since, 'policy.put', command.change];
+    case 'policy.applied':
+      return [featureGates.windows.since, 'policy.applied', command.routers, command.at];
     case 'key.record':
       return [featureGates['key-register'].since, 'key.record', command.entries, command.uses];
     case 'host.record':
@@ -425,6 +439,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<RolloutPutCommand>({ type, rollout: first, plan: at });
     case 'policy.put':
       return as<PolicyPutCommand>({ type, change: first });
+    case 'policy.applied':
+      return as<PolicyAppliedCommand>({ type, routers: first, at });
     case 'key.record':
       return as<KeyRecordCommand>({ type, entries: first, uses: at });
     case 'host.record':

@@ -40,6 +40,8 @@ const coverage: Readonly<Record<RecordBucket, FeatureGate | 'always' | 'never'>>
   deletedRouter: 'whole-comparison',
   endedRollouts: 'parallel-rollouts',
   failedChanges: 'parallel-rollouts',
+  waitingRouters: 'windows',
+  nowCommand: 'windows',
   // Not replicated: each member derives it, if it can.
   transition: 'never',
 };

@@ -7,9 +7,10 @@ import { admissionRefusal, allowanceRefusal, limitedRouters } from '../../messag
 import { afterWrites, type PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../messaging/wire/kinds/window.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/wire/schemas/rollout-policy.js';
-import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
+import { type EntityCommand, type PolicyAppliedCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { commandIdOf } from './entity-history.js';
 import { isGateRaised } from './gates.js';
 import { replaces, rolloutKey, rolloutWithId, unfinishedRollouts } from './rollout.js';
@@ -99,9 +100,10 @@ export function allowanceAt(
   const used = new Map<string, Allowance['used'][number]>();
   for (const [router, at] of recentlyChanged(store, policy, now))
     used.set(router, { router, forMs: at + policy.bakeMs - now });
-  for (const { id: rollout, reservation, stage, passed = 0 } of rollouts)
+  for (const [router] of waitingWrites(store)) used.set(router, { router, forMs: null, isWaiting: true });
+  for (const { id: rollout, reservation, stage, passed = 0, waiting } of rollouts)
     for (const router of reservation?.canaries ?? []) {
-      const counted = stage > 1 || passed > 0 ? used.get(router) : { router, forMs: null };
+      const counted = stage > 1 || passed > 0 || waiting ? used.get(router) : { router, forMs: null };
       if (counted !== undefined) used.set(router, { ...counted, rollout });
     }
   for (const { id: rollout, reservation } of rollouts)
@@ -122,9 +124,14 @@ export interface PolicyVerdict {
 }
 
 /** A command that was proposed before its leader knew the policy gets the strictest limit. */
-export function judgeWrite(store: ModelStore, policy: RolloutPolicy, command: EntityCommand): PolicyVerdict {
+export function judgeWrite(
+  store: ModelStore,
+  policy: RolloutPolicy,
+  command: EntityCommand,
+  index: number,
+): PolicyVerdict {
   if (command.overridesPolicy)
-    return { refusal: null, record: () => recordOverride(store, commandIdOf(command), command.at) };
+    return { refusal: null, record: () => markCommand(store, 'policyOverride', commandIdOf(command), command.at) };
   const { limit, offline } = command.fleet ?? { limit: 1, offline: [] };
   const away = new Set(offline);
   const routers = limitedBy(store, [command], (id) => !away.has(id));
@@ -133,8 +140,26 @@ export function judgeWrite(store: ModelStore, policy: RolloutPolicy, command: En
   const noun = isGateRaised(store, 'whole-comparison') ? 'router' : 'online router';
   return {
     refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers, noun),
-    record: () => recordChanged(store, policy, routers, command.at),
+    record() {
+      recordChanged(store, policy, routers, command.at);
+      const waiting = routers.filter((id) => windowsOf(store.get('router', id))).map((id) => [id, index] as const);
+      if (waiting.length > 0)
+        store.putRecord('waitingRouters', rolloutKey, [...new Map([...waitingWrites(store), ...waiting])]);
+    },
   };
+}
+
+export function waitingWrites(store: Records): PolicyAppliedCommand['routers'] {
+  return store.record('waitingRouters', rolloutKey) ?? [];
+}
+
+/** A router that has got a further write since keeps waiting. */
+export function recordApplied(store: ModelStore, { routers, at }: PolicyAppliedCommand): void {
+  const applied = new Map(routers);
+  const waiting = waitingWrites(store).filter(([router, index]) => applied.get(router) !== index);
+  store.putRecord('waitingRouters', rolloutKey, waiting);
+  const policy = policyOf(store);
+  if (policy !== null) recordChanged(store, policy, [...applied.keys()], at);
 }
 
 function recordChanged(store: ModelStore, policy: RolloutPolicy, routers: readonly string[], at: number): void {
@@ -146,7 +171,8 @@ function recordChanged(store: ModelStore, policy: RolloutPolicy, routers: readon
 /** The leader has admitted the plan. This checks that the part of the allowance which it needs is still free. */
 export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCommand): PolicyVerdict {
   const { id, startedAt, reservation } = rollout;
-  if (rollout.overridesPolicy) return { refusal: null, record: () => recordOverride(store, id, startedAt) };
+  if (rollout.overridesPolicy)
+    return { refusal: null, record: () => markCommand(store, 'policyOverride', id, startedAt) };
   const policy = policyOf(store);
   if (plan === null || policy === null || reservation === undefined || rolloutWithId(store, id))
     return { refusal: null };
@@ -159,9 +185,15 @@ export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCom
   };
 }
 
-function recordOverride(store: ModelStore, command: string, at: number): void {
-  if (store.record('policyOverride', command) !== undefined) return;
-  const earlier = store.records('policyOverride').toSorted((one, other) => other.value.at - one.value.at);
-  for (const { key } of earlier.slice(overridesKeptMax - 1)) store.deleteRecord('policyOverride', key);
-  store.putRecord('policyOverride', command, { at });
+/** Records for the history that a command has overridden the policy, or the windows. */
+export function markCommand(
+  store: ModelStore,
+  bucket: 'policyOverride' | 'nowCommand',
+  command: string,
+  at: number,
+): void {
+  if (store.record(bucket, command) !== undefined) return;
+  const earlier = store.records(bucket).toSorted((one, other) => other.value.at - one.value.at);
+  for (const { key } of earlier.slice(overridesKeptMax - 1)) store.deleteRecord(bucket, key);
+  store.putRecord(bucket, command, { at });
 }

@@ -210,7 +210,7 @@ export function rolloutConflict(
       code: 'invalid-entity',
       message: `the config ${subject.id} cannot return to the middle of a rollout; undo the whole rollout instead`,
     };
-  if (rollouts.length === 0 || changesKeys(command)) return undefined;
+  if (rollouts.length === 0 || changesKeys(command) || changesWindowOnly(command)) return undefined;
   const held = store.get(subject.kind, subject.id);
   const [had, wanted] = [held ?? { spec: {} }, { spec: subject.spec ?? {} }];
   const isPart = command.type === 'update' && setsOnly(command.patch, 'configs');
@@ -232,6 +232,10 @@ export function rolloutConflict(
 function changesKeys(command: EntityCommand): boolean {
   if (command.type !== 'update' || command.kind !== 'router') return false;
   return Object.keys(command.patch.tags ?? {}).some((tag) => keyTags.includes(tag));
+}
+
+function changesWindowOnly(command: EntityCommand): boolean {
+  return command.type === 'update' && command.patch.spec?.['window'] !== undefined && setsOnly(command.patch, 'window');
 }
 
 function retires(command: EntityCommand, held: Entity | undefined): boolean {

@@ -256,6 +256,10 @@ export interface RecordTypes {
   readonly changedRouters: readonly (readonly [router: string, at: number])[];
   /** Keyed by the id of a command that overrode the rollout policy. */
   readonly policyOverride: { readonly at: number };
+  /** The routers with windows that have yet to apply a write outside a rollout, each with the index of that write. */
+  readonly waitingRouters: readonly (readonly [router: string, index: number])[];
+  /** Keyed by the id of a command that did not wait for windows. */
+  readonly nowCommand: { readonly at: number };
   /** Keyed by the id of a router that was disabled when it was deleted. */
   readonly deletedRouter: Record<string, never>;
 }

@@ -48,6 +48,8 @@ export class MemoryModelStore implements ModelStore {
     rollout: new Map(),
     rolloutPlan: new Map(),
     rolloutLock: new Map(),
+    waitingRouters: new Map(),
+    nowCommand: new Map(),
     endedRollouts: new Map(),
     failedChanges: new Map(),
     rolloutPolicy: new Map(),

@@ -94,6 +94,11 @@ export const messageSetting = setting({
   schema: z.preprocess((given) => (typeof given === 'number' ? String(given) : given), z.string()).optional(),
 });
 
+export const nowSetting = switchSetting({
+  flag: 'now',
+  describe: "Do not wait for the routers' windows; stages stay, and the history records that",
+});
+
 export const stageSettings = {
   stages: setting({
     flag: 'stages',
@@ -130,6 +135,7 @@ export const stageSettings = {
     flag: 'retry-failed',
     describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
   }),
+  now: nowSetting,
   overridePolicy: overrideSetting,
   message: messageSetting,
   ...driveSettings,

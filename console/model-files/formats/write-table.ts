@@ -42,7 +42,8 @@ function valueCell(value: unknown): string {
   if (value === undefined || value === null) return '';
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value === 'number') return String(value);
-  if (Array.isArray(value)) return value.length === 0 ? '' : textCell(value.join(' '));
+  if (Array.isArray(value))
+    return value.length === 0 ? '' : textCell(value.join(value.some((item) => /\s/.test(item)) ? '; ' : ' '));
   return textCell(typeof value === 'string' ? value : toJson(value));
 }
 

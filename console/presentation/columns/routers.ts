@@ -66,6 +66,7 @@ export function routerSync(router: RouterView): Cell {
 export const applyLevels = {
   applied: 'ok',
   received: 'info',
+  waiting: 'info',
   pending: 'warn',
   rejected: 'bad',
 } as const satisfies Record<ApplyState, Level>;

@@ -16,6 +16,8 @@ export type DriveEvent =
 export interface DriveSettings extends Readonly<Partial<NonNullable<StagedRollout['drive']>>> {
   /** Set if another command has begun the rollout. It keeps that command's pause, and is only followed while it has a driver. */
   readonly isGuest?: boolean | undefined;
+  /** Set if the change does not wait for windows. The session sends that with each request. */
+  readonly now?: boolean | undefined;
 }
 
 export interface DriveOptions extends ReportPolling, DriveSettings {

@@ -17,7 +17,7 @@ export type { DriveEvent, DriveSettings } from './drive-options.js';
 export const stageTimeoutDefaultMs = 120_000;
 
 /**
- * Returns the rollout once it has ended, is paused at `untilStage`, or is detached.
+ * Returns the rollout once it has ended, is paused at `untilStage`, is detached, or waits for a window.
  * @throws QuorateError `rollout-failed` if a restore has ended it. After any other error, the rollout is unfinished.
  */
 export async function driveRollout(
@@ -28,9 +28,11 @@ export async function driveRollout(
   const untilStage = asked.isGuest ? (found.drive?.untilStage ?? asked.untilStage) : asked.untilStage;
   const options = { ...asked, untilStage, isGuest: false };
   try {
-    const isFollowed = asked.isGuest && !asked.detach && found.halted === undefined;
+    const hurries = asked.now === true && found.now !== true;
+    if (isHandedOver(found) && !hurries && untilStage === found.drive?.untilStage) return found;
+    const isFollowed = asked.isGuest && !hurries && !asked.detach && found.halted === undefined;
     const given = isFollowed ? await followLeader(client, found, { ...options, isGuest: true }) : found;
-    if (isFollowed && isPaused(given)) return given;
+    if (isFollowed && (isPaused(given) || isHandedOver(given))) return given;
     const rollout = given.state === 'running' ? await advanceOrUndo(client, given, options) : given;
     if (rollout.state === 'running') return options.detach ? rollout : await followLeader(client, rollout, options);
     return isUnfinished(rollout) ? await undo(client, rollout, options) : rollout;
@@ -38,6 +40,10 @@ export async function driveRollout(
     throw toQuorateError(error).code === 'not-found' ? endedElsewhereError() : error;
   }
 }
+
+/** The leader takes over a rollout that cannot move before a window opens. */
+export const isHandedOver = ({ state, drive, waiting, heldBy }: StagedRollout): boolean =>
+  state === 'running' && drive?.detach === true && (waiting ?? heldBy) !== undefined;
 
 async function advanceOrUndo(client: ApiClient, rollout: StagedRollout, options: DriveOptions): Promise<StagedRollout> {
   const { signal, timeoutMs, detach, untilStage, onEvent } = options;
@@ -71,7 +77,8 @@ export async function followLeader(
 ): Promise<StagedRollout> {
   const { signal, onEvent, detach, isGuest, untilStage = Infinity } = options;
   let isDriven = true;
-  const isOver = (now: StagedRollout): boolean => !isUnfinished(now) || (isPaused(now) && now.stage >= untilStage);
+  const isOver = (now: StagedRollout): boolean =>
+    !isUnfinished(now) || isHandedOver(now) || (isPaused(now) && now.stage >= untilStage);
   let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
   if (isReturning(begun)) onEvent?.({ type: 'return', routers: begun.returning });
   // The leader may still be finding out which routers of the first stage are alive.

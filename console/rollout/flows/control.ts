@@ -197,7 +197,9 @@ function rolloutLines(context: CommandContext, { rollout, driven, progress, deta
       index + 1 < stage || index + 1 === rollout.passed ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
     return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length) || 'no further routers'}`;
   });
-  const moving = isPaused(rollout) ? `paused after ${at}${pausedText(rollout, Date.now())}` : `running, ${at}`;
+  const moving = isPaused(rollout)
+    ? `paused after ${at}${pausedText(rollout, Date.now())}`
+    : `${rollout.waiting ? 'waiting for a window' : 'running'}, ${at}`;
   const how = state === 'undoing' ? 'being undone' : driven ? moving : `standing still at ${at}`;
   const failure = rollout.halted ?? (progress?.state === 'failed' ? failureText(progress) : undefined);
   const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];

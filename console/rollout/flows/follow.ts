@@ -3,6 +3,7 @@
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { excusedText } from '../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../messaging/rules/rollout/reports.js';
+import { waitingText } from '../../../messaging/rules/rollout/windows.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { ReportSummary } from '../../../messaging/wire/schemas/rollout.js';
 import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
@@ -20,7 +21,13 @@ import {
 import { clean } from '../../presentation/text.js';
 import { type CommandContext, followUp, inTarget } from '../../terminal/context.js';
 import { StatusLine } from '../../terminal/progress.js';
-import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../drive/drive.js';
+import {
+  type DriveEvent,
+  type DriveSettings,
+  driveRollout,
+  isHandedOver,
+  stageTimeoutDefaultMs,
+} from '../drive/drive.js';
 import { followWrite } from '../drive/follow-write.js';
 import type { UnfinishedRollout } from '../drive/unfinished.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
@@ -60,7 +67,7 @@ export async function followRollout(
   context: Context,
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
-  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage, isGuest }: DriveSettings,
+  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage, isGuest, now }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
   const line = new StatusLine(out);
@@ -97,7 +104,7 @@ export async function followRollout(
   };
   const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume', rollout)}\`, or undo it with \`${rolloutCommand(context, 'abort', rollout)}\`.`;
   const ended = await reportOnInterrupt(context, 'the rollout stays where it is', remedy, () =>
-    driveRollout(client, rollout, { timeoutMs, detach, untilStage, isGuest, signal, onEvent }),
+    driveRollout(client, rollout, { timeoutMs, detach, untilStage, isGuest, now, signal, onEvent }),
   )
     .catch((error: unknown) => {
       const { code, message } = toQuorateError(error);
@@ -167,7 +174,8 @@ export async function followUndo(
   if (outcome === null)
     return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
   const { counts, unhealthy } = outcome.summary;
-  const isConfirmed = outcome.verdict.faulty === 0 && unhealthy === undefined && counts.offline === 0;
+  const isConfirmed =
+    outcome.verdict.faulty === 0 && unhealthy === undefined && counts.offline === 0 && !counts.waiting;
   const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
   const text = isConfirmed
     ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
@@ -214,6 +222,8 @@ export function printCompleted(
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {
     const what = `The rollout of ${clean(title)}`;
+    if (rollout.waiting) out.print(`  waiting for a window: ${clean(waitingText(rollout.waiting))}`);
+    if (rollout.heldBy) out.print(`  ${clean(heldText(rollout.heldBy))}`);
     return out.print(
       isPaused(rollout)
         ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume', rollout)}`
@@ -234,7 +244,7 @@ export function continueRollout(
   settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
-  if (!isPaused(rollout))
+  if (!isPaused(rollout) && !(isHandedOver(rollout) && !settings.now))
     context.out.note(
       `${settings.isGuest && driven ? 'Following' : 'Continuing'} the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`,
     );

@@ -159,6 +159,7 @@ export function warningsOf(
 
 function silenceText({ counts, unconfirmed }: WriteOutcome['summary'], unadopted: readonly string[]): string {
   const { applied, received, superseded = 0, offline } = counts;
+  if (counts.waiting) return 'its routers wait for their windows. `quorate routers retry ID` applies it on one at once';
   if (applied + received + superseded > 0 && !unconfirmed) return 'no router reports that it runs it';
   if (unadopted.length > 0) return 'the routers that are online have not been adopted yet';
   return offline > 0 ? 'none of the routers that it concerns is online' : 'it concerns no router';

@@ -7,6 +7,7 @@ import type { RouterEffect } from '../../../messaging/rules/rollout/router-effec
 import { type Trial, uncheckedRouters } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { nextChances, windowsOf } from '../../../messaging/wire/kinds/window.js';
 import type { Step } from '../../model-access/step.js';
 import type { FleetChange } from './split-stages.js';
 
@@ -27,7 +28,7 @@ interface RouterFacts {
 /** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
 export function bestFirst(
   ids: readonly string[],
-  { after, policy, spread = '', repeated, replacement, tested = new Set() }: FleetChange & History,
+  { after, policy, spread = '', repeated, replacement, tested = new Set(), at }: FleetChange & History,
   { effects, trials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
@@ -44,15 +45,25 @@ export function bestFirst(
   const testedGroups = new Set(tested.values().map(groupOf).filter(Boolean));
   // A stage would have to wait if another rollout were testing the rest of its group.
   const sharingOf = (id: string): number => (tested.has(id) ? 1 : 2 * Number(testedGroups.has(groupOf(id))));
+  const nextChance = nextChances(at ?? 0);
+  const opensAt = (id: string): number =>
+    at === undefined || counted.has(id) ? 0 : nextChance(windowsOf(entities.get(id))) - at;
   // From the weightiest criterion to the least.
-  const rankOf = (id: string): number =>
-    36 * Number(testsNothing.has(id)) +
-    12 * troubleOf(id) +
-    6 * Number(testsPart.has(id)) +
-    3 * Number(lacksHandler(id)) +
-    sharingOf(id);
-  const ranked = Map.groupBy(interleaved(preferred, groupOf), rankOf);
-  const best = [...ranked].sort(([one], [other]) => one - other).flatMap(([, same]) => interleaved(same, sharedOf));
+  const criteria = [
+    (id: string) => testsNothing.has(id),
+    troubleOf,
+    opensAt,
+    (id: string) => testsPart.has(id),
+    lacksHandler,
+    sharingOf,
+  ];
+  const ranked = (group: readonly string[], [criterion, ...lesser]: typeof criteria): readonly string[] =>
+    criterion === undefined
+      ? interleaved(group, sharedOf)
+      : [...Map.groupBy(group, (id) => Number(criterion(id)))]
+          .sort(([one], [other]) => one - other)
+          .flatMap(([, same]) => ranked(same, lesser));
+  const best = ranked(interleaved(preferred, groupOf), criteria);
   const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
   const reached = new Set(replacement?.reached);
   return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];

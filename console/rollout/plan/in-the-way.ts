@@ -40,6 +40,10 @@ export function plannedWriteOf({ type, kind, entity, before, version }: Step): P
   };
 }
 
+/** A window is written before the data that it guards, and no rollout locks it. */
+export const changesWindowOnly = ({ type, fields }: Step): boolean =>
+  type === 'updated' && fields.length > 0 && fields.every(({ field }) => field === 'spec.window');
+
 function modelOf(entities: readonly Entity[]): FootprintModel {
   const byKey = new Map(entities.map((each) => [entityKey(each), each]));
   const uses = entities.flatMap((each) =>
@@ -61,7 +65,10 @@ function footprintOfRollout({ writes, details }: UnfinishedRollout, model: Footp
 /** Names what the rollout has locked of the entities that the steps write. */
 export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
   const keys = new Set(unfinished.details.entities);
-  const own = steps.filter(({ entity }) => keys.has(entityKey(entity))).map(plannedWriteOf);
+  const own = steps
+    .filter(({ entity }) => keys.has(entityKey(entity)))
+    .filter((step) => !changesWindowOnly(step))
+    .map(plannedWriteOf);
   if (own.length === 0) return undefined;
   const model = modelOf(before);
   const mine = { ...footprintOf(own, model), referenced: new Set<string>() };

@@ -13,6 +13,7 @@ import { fieldChanges } from '../../presentation/field-changes.js';
 import { plural } from '../../presentation/format.js';
 import type { ApplyPlan } from '../../reconcile/apply-plan.js';
 import type { UnfinishedRollout } from '../drive/unfinished.js';
+import { changesWindowOnly } from './in-the-way.js';
 
 /** What the files ask for. Entities are named `KIND/ID`. */
 export interface WantedModel {
@@ -28,6 +29,8 @@ export interface Standing {
   readonly unfinished: UnfinishedRollout;
   /** The entities to which it gives the values of the files. For a router, it may give only some of the references. */
   readonly delivered: ReadonlyMap<string, readonly string[] | 'whole'>;
+  /** The routers whose windows it writes. Any other window is not its concern. */
+  readonly windows: ReadonlySet<string>;
   /** The entities to which the files give other values. */
   readonly contradicted: readonly string[];
   /** Whether the files describe all that it writes, so that they can take its place. */
@@ -46,6 +49,11 @@ export function standingOf(
   const locked = (model: readonly Entity[]) => model.filter((each) => keys.has(entityKey(each))).map(withoutStagedData);
   const [now, wanted, target] = [locked(held), locked(after), afterWrites(locked(held), writes)].map(byKey);
   const writesOf = Map.groupBy(writes, entityKey);
+  const windows = new Set(
+    writes.flatMap((write) =>
+      write.type === 'created' || write.patch.spec?.['window'] !== undefined ? entityKey(write) : [],
+    ),
+  );
   const delivered = new Map<string, readonly string[] | 'whole'>();
   const contradicted: string[] = [];
   let isCovered = true;
@@ -57,23 +65,25 @@ export function standingOf(
     if (now?.has(key) && (!described.has(key) || ids?.length !== part?.length)) isCovered = false;
     if (!described.has(key) || ids?.length === 0) continue;
     const isKnown = rollout.state === 'running' && own.length > 0;
-    if (isKnown && isSame(wanted?.get(key), target?.get(key), ids)) delivered.set(key, ids ?? 'whole');
+    if (isKnown && isSame(wanted?.get(key), target?.get(key), ids, windows.has(key)))
+      delivered.set(key, ids ?? 'whole');
     else contradicted.push(key);
   }
-  return { unfinished, delivered, contradicted, isCovered };
+  return { unfinished, delivered, windows, contradicted, isCovered };
 }
 
 function isSame(
   one: Entity | undefined,
   other: Entity | undefined,
   references: readonly string[] | undefined,
+  hasWindow: boolean,
 ): boolean {
   if (one === undefined || other === undefined) return one === other;
   if (references) return references.every((id) => configIdsOf(one).includes(id) === configIdsOf(other).includes(id));
   const contentOf = ({ name, tags, spec }: Entity) => ({
     name,
     tags,
-    spec: { ...spec, configs: configIdsOf({ spec }).toSorted() },
+    spec: { ...spec, ...(!hasWindow && { window: null }), configs: configIdsOf({ spec }).toSorted() },
   });
   return isSameContent(contentOf(one), contentOf(other));
 }
@@ -94,7 +104,13 @@ export function withoutDelivered(
     ([key]) => key,
   );
   if (!plan.writes.some(({ entity }) => deliveries.has(entityKey(entity)))) return plan;
-  const rest = new Map(plan.writes.map((step) => [step, restOf(step, deliveries.get(entityKey(step.entity)) ?? [])]));
+  const rest = new Map(
+    plan.writes.map((step) => {
+      const key = entityKey(step.entity);
+      const isOwn = changesWindowOnly(step) && ![...standings, ...aborted].some(({ windows }) => windows.has(key));
+      return [step, isOwn ? step : restOf(step, deliveries.get(key) ?? [])];
+    }),
+  );
   const model = byKey(before);
   for (const step of rest.values()) if (step && step.type !== 'deleted') model.set(entityKey(step.entity), step.entity);
   const referencesIn = (entities: Iterable<Entity>) =>

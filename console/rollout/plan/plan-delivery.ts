@@ -8,6 +8,7 @@ import { overlapError } from '../../../messaging/rules/rollout/report-verdict.js
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { isDisabledRouter, routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
 import type { StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
+import { stageBeginnings } from '../../../messaging/rules/rollout/windows.js';
 import { idsOf, isWellIn } from '../../../messaging/rules/rollout-policy/admission.js';
 import { limitedRouters, routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import {
@@ -17,6 +18,7 @@ import {
 } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../../messaging/wire/kinds/window.js';
 import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
@@ -33,7 +35,7 @@ import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
 import { firstConfigsError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
-import { fleetOf } from './split-stages.js';
+import { type FleetChange, fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
 import { stageSlipRefusal } from './stage-selectors.js';
 
@@ -94,6 +96,8 @@ export interface StagedWrite extends Staging {
   readonly retry: boolean;
   /** The id of the stalled rollout whose place it takes. */
   readonly replaces?: string | undefined;
+  /** When each stage can begin, if any has to wait for a window. */
+  readonly beginsAt?: readonly number[] | undefined;
 }
 
 export interface Delivery {
@@ -135,7 +139,7 @@ export async function planDelivery(
   const tested = new Set(
     unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
   );
-  const fleet = { ...change, ...staging, routers, tested };
+  const fleet = { ...change, ...staging, routers, tested, at: staging.now ? undefined : state.leader.at };
   const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
   const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
   const input = {
@@ -168,6 +172,7 @@ export async function planDelivery(
         retry: input.retry,
         planned,
         replaces: replacement?.replaces,
+        beginsAt: beginningsOf(planned, fleet),
       };
       const warnings = [
         ...(policy === null ? stageWarnings(planned, routers) : []),
@@ -186,6 +191,12 @@ export async function planDelivery(
   }
   const note = 'No stages: the change concerns no router that has connected and stays in service.';
   return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
+}
+
+function beginningsOf({ plan }: StagePlan, { after, routers, bakeMs, at }: FleetChange & Pick<Staging, 'bakeMs'>) {
+  const [entities, { isOnline }] = [routersById(after), fleetOf(routers)];
+  const windows = plan.stages.map((ids) => ids.filter(isOnline).map((id) => windowsOf(entities.get(id))));
+  return at === undefined ? undefined : stageBeginnings(windows, bakeMs, at);
 }
 
 const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });

@@ -4,15 +4,20 @@ import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { exposedTo, repetitionText } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import { toleratedAmong } from '../../../messaging/rules/rollout-policy/settings.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';
+import { openingText } from '../../../messaging/wire/kinds/window.js';
 import { formatCount, plural } from '../../presentation/format.js';
 import { bakeText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
-import type { Delivery } from './plan-delivery.js';
+import type { Delivery, StagedWrite } from './plan-delivery.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
   { plan, unstaged, unable, unhealthy, stopped, repeated, holders }: StagePlan,
-  { bakeMs, tolerate }: { readonly bakeMs: number; readonly tolerate?: string | undefined },
+  {
+    bakeMs,
+    tolerate,
+    beginsAt = [],
+  }: { readonly bakeMs: number; readonly tolerate?: string | undefined } & Pick<StagedWrite, 'beginsAt'>,
 ): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
   const routers = plan.stages.flat().length === 1 ? 'router' : 'routers';
@@ -22,6 +27,7 @@ export function planLines(
     listed.length === 0 ? [] : [`${text}: ${namesText(listed, listed.length)}`];
   return [
     `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
+    ...beginsAt.map((at, place) => `stage ${place + 1} can begin at ${openingText(at)}`),
     ...(tolerate === undefined ? [] : [toleranceText(plan.stages, tolerate)]),
     ...(repeated === undefined ? [] : [clean(repetitionText(repeated))]),
     ...note(returning, 'first returned to the stable data; those that fail with it join the first stage'),
@@ -59,7 +65,7 @@ export function planJson({
   blockedBy,
 }: Delivery & { readonly blockedBy?: QuorateError }): Record<string, unknown> {
   return {
-    stages: staged?.planned.plan.stages.map((routers) => ({ routers })),
+    stages: staged?.planned.plan.stages.map((routers, at) => ({ routers, beginsAt: staged.beginsAt?.[at] })),
     unstaged: staged?.planned.unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
     lostServices,
     blockedBy: blockedBy?.toWire(),

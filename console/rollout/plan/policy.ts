@@ -144,6 +144,8 @@ export function atOnceRefusal(impact: Impact, write: RefusedWrite): QuorateError
 function wayOut({ refusal, stopped, changed, isStageable }: Impact, write: RefusedWrite): string {
   const { stages, allowance } = write.policy;
   if (refusal?.details?.['allowedInMs'] !== undefined) return 'Repeat the command after that time.';
+  if (refusal?.details?.['isWaiting'])
+    return 'Repeat the command after that window, or apply the changes together, in stages.';
   if (stopped.length + changed.length <= allowance.limit)
     return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
   if (isStageable) {

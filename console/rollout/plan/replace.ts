@@ -111,7 +111,13 @@ export function replacementWarnings(
   { rollout, progress, details }: UnfinishedRollout,
   planned: StagePlan | undefined,
 ): readonly string[] {
-  const cause = rollout.halted ? 'stands still' : isPaused(rollout) ? 'is paused' : 'has had no driver for a minute';
+  const cause = rollout.halted
+    ? 'stands still'
+    : isPaused(rollout)
+      ? 'is paused'
+      : rollout.waiting
+        ? 'waits for a window'
+        : 'has had no driver for a minute';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';

@@ -34,6 +34,8 @@ export interface FleetChange {
   readonly policy?: PlannedPolicy | null;
   /** The routers of the stages at which other rollouts are. */
   readonly tested?: ReadonlySet<string>;
+  /** The present time, unless windows do not count. */
+  readonly at?: number | undefined;
 }
 
 export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> & ReportingFleet {

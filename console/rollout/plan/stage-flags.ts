@@ -5,7 +5,8 @@ import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-poli
 import { usageError } from '../../terminal/context.js';
 import type { Staging } from './plan-delivery.js';
 
-export interface StageFlags extends Partial<Pick<Staging, 'bakeMs' | 'tolerate' | 'spread' | 'untilStage' | 'detach'>> {
+export interface StageFlags
+  extends Partial<Pick<Staging, 'bakeMs' | 'tolerate' | 'spread' | 'untilStage' | 'detach' | 'now'>> {
   /** Null turns the default stages off. */
   readonly stages?: Staging['sizes'] | null;
   /** From the environment or the config file. They replace the built-in stages. */
@@ -50,5 +51,6 @@ export function stagingOf(given: StageFlags, policy: CurrentPolicy | null = null
     isImplied: isDefault && policy === null,
     untilStage,
     detach,
+    ...(given.now && { now: true }),
   };
 }

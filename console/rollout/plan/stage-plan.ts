@@ -5,6 +5,7 @@
  * - A change of a router, or of a config that only one router refers to, is written in that router's stage.
  * - New configs and config types affect no router until an entity refers to them, so they are written first. So is
  *   a rename that frees a name for one of them.
+ * - A window is written first too, so that it holds for the data of the same change.
  * - Everything else reaches all routers at once, and is written with the last stage.
  */
 
@@ -38,7 +39,7 @@ import {
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
-import { plannedWriteOf } from './in-the-way.js';
+import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
 import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
@@ -241,6 +242,7 @@ export function placeSteps({
     ]);
     const place = (placement: Placement): Placed => ({ step, placement, concerned });
     if (type === 'deleted') return place({ type: 'last' });
+    if (changesWindowOnly(step)) return place({ type: 'first' });
     if (kind === 'router') return place({ type: 'own', router: entity.id });
     if (type === 'created') return place({ type: kind === 'config' || kind === 'configType' ? 'first' : 'last' });
     if ((kind === 'config' || kind === 'configType') && onlyFreesName(step)) return place({ type: 'first' });

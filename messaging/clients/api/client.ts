@@ -85,6 +85,8 @@ export interface RequestOptions {
   readonly overridePolicy?: string;
   /** For a change of the model: one line that its history keeps, of up to 200 bytes. */
   readonly message?: string;
+  /** Routers apply the change also outside their windows. */
+  readonly now?: boolean;
   /** A controller whose highest protocol version is lower refuses the request with `unsupported-version`. */
   readonly versionMin?: number;
   /** Aborting stops further attempts; an attempt under way still finishes. */
@@ -190,7 +192,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
     // message.
     const requestId = given.requestId ?? newRequestId();
-    const { partOf, overridePolicy, message } = given;
+    const { partOf, overridePolicy, message, now } = given;
     const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({
@@ -200,6 +202,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
       partOf,
       overridePolicy,
       message,
+      now,
       origin: options.origin,
       protocolMax: options.origin && supportedVersions.max,
       timeoutMs,

@@ -133,6 +133,10 @@ export const routerLimits = {
   fixWaitMs: 5_000,
   /** Maximum number of configs on probation to which a router can go back, besides the last good one. */
   probationsMax: 3,
+  /** A router that waits for its window looks at the clock at least this often. */
+  windowLookMs: 10_000,
+  /** The pause before a router asks again whether a change has `--now`, if no controller has answered. */
+  urgencyRetryMs: 5_000,
   /** Maximum number of versions of a config that wait for a verdict. Older ones are reported as skipped. */
   openVersionsMax: 16,
   /** Longest wait for the file of the last good configs to be written. */

@@ -94,6 +94,10 @@ export const routerLogCodes = {
       'A controller runs a release that this router does not support. The router follows it anyway, but may miss that it is disabled, or that another cluster has adopted it.',
     remedy: 'Upgrade the controllers.',
   },
+  'router.change.waiting': {
+    meaning: "New data has arrived outside the router's window. The program keeps what it runs until the window opens.",
+    remedy: 'None is needed. To apply it at once, run `quorate routers retry ID`.',
+  },
   'router.program.state': {
     meaning:
       "The state of a rule's program, after the start and when it changes: `running`, `unhealthy`, or `refused` if the running config fails when it is rendered again.",

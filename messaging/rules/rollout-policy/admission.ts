@@ -124,12 +124,13 @@ const onlineOf = (stage: readonly Reached[]) => stage.filter(({ isOnline }) => i
 
 /**
  * The other rules compare the ends of stages, and the leader keeps its evidence by config. Both need each config and
- * router to have one new state. Further writes of names and tags are harmless, and an exchange of names needs them.
+ * router to have one new state. Further writes of names, tags and windows are harmless, and an exchange of names needs them.
  */
 function rewritten({ writes }: RolloutPlan): string | undefined {
   const effective = writes.filter(
     ({ kind, type, patch }) =>
-      (kind === 'config' || kind === 'router') && (type !== 'updated' || patch.spec !== undefined),
+      (kind === 'config' || kind === 'router') &&
+      (type !== 'updated' || Object.keys(patch.spec ?? {}).some((field) => field !== 'window')),
   );
   const [, again] = [...Map.groupBy(effective, entityKey).values()].find((own) => own.length > 1) ?? [];
   return again && `it changes the ${again.kind} ${again.id} more than once`;

@@ -83,12 +83,15 @@ export function allowanceRefusal(
     others.map(({ router }) => router),
     others.length,
   );
+  const isWaiting = allowedInMs === undefined && others.some((each) => each.isWaiting);
   const until =
     allowedInMs === undefined
-      ? 'in the unfinished rollout'
+      ? isWaiting
+        ? 'until one bake time after it has had its window'
+        : 'in the unfinished rollout'
       : `for another ${formatDuration(Math.ceil(allowedInMs / 1_000) * 1_000)}`;
   return new QuorateError('policy-violation', `${message}, and the change of ${names} still counts ${until}`, {
-    details: { ...details, allowedInMs },
+    details: { ...details, allowedInMs, ...(isWaiting && { isWaiting }) },
   });
 }
 

@@ -115,7 +115,9 @@ export function judgeCommand(evidence: Evidence): CommandVerdict {
     isDoomed: certain > tolerated,
     faulty,
     faults,
-    unproven: own.filter(({ router, row: { cause } }) => cause && !isFault(cause) && !faultyRouters.has(router)),
+    unproven: own.filter(
+      ({ router, row: { cause } }) => cause && cause !== 'waiting' && !isFault(cause) && !faultyRouters.has(router),
+    ),
     earlier: configs.filter(
       ({ isOwn, row }) => !isOwn && isFault(row.cause) && !['pending', 'unhealthy'].includes(row.cause),
     ),

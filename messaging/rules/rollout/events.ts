@@ -5,6 +5,7 @@ import { shortened } from '../../wire/kinds/document.js';
 import type { clusterEventTypes } from '../../wire/schemas/events.js';
 import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
 import { excusedText } from './report-verdict.js';
+import { waitingText } from './windows.js';
 
 interface RolloutEvent {
   readonly type: (typeof clusterEventTypes)[number];
@@ -23,6 +24,8 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
     return event('rollout.started', `started by ${now.startedBy}: ${plan}${replacing}`);
   }
   if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
+  if (now.waiting && !before.waiting)
+    return event('rollout.waiting', `waits for windows in ${stageOf(now)}: ${waitingText(now.waiting)}`);
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
   if (before.state === now.state && before.stage === now.stage) return null;
   switch (now.state) {

@@ -3,12 +3,14 @@
  * fields, and which of them are present depends on the router's release and on its number of programs. Only this module
  * reads those fields. Pure.
  */
+
 import { memoized } from '../../util/memoize.js';
 import {
   type Applied,
   type Program,
   type Rejection,
   type RouterHealth,
+  type WindowReport,
   worstHealthOf,
 } from '../../wire/schemas/rollout.js';
 
@@ -35,9 +37,12 @@ export interface ProgramReport {
    * rejects nothing, and undefined if no program of the router says what it runs.
    */
   readonly runs: ReadonlyMap<string, string> | undefined;
+  /** Present if it keeps new data back until its window opens. */
+  readonly waiting?: NonNullable<WindowReport['waiting']>[number] | undefined;
 }
 
-type RouterFields = 'position' | 'rejected' | 'rejectedCount' | 'replaced' | 'completeAfter' | 'health' | 'retries';
+type RouterFields =
+  'position' | 'rejected' | 'rejectedCount' | 'replaced' | 'completeAfter' | 'health' | 'retries' | 'window';
 
 /** A report as all other code reads it. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
@@ -53,7 +58,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
 }
 
 export function readReport(applied: Applied): AppliedReport {
-  const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift } = applied;
+  const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift, window } = applied;
   return {
     position,
     rejected,
@@ -62,6 +67,7 @@ export function readReport(applied: Applied): AppliedReport {
     completeAfter,
     health,
     retries,
+    ...(window && { window }),
     programs: programsIn(applied),
     namesPrograms: applied.programs !== undefined,
     isAgent: applied.ignoresOtherTypes === true,
@@ -131,7 +137,7 @@ function programsIn(applied: Applied): readonly ProgramReport[] {
 }
 
 function entryOf(
-  { heldUp, drift, driftTypes, notServing, unchanged, runs, uncheckedTypes }: Applied,
+  { heldUp, drift, driftTypes, notServing, unchanged, runs, uncheckedTypes, window }: Applied,
   program: Pick<ProgramReport, 'types' | 'health' | 'isIdle' | 'check' | 'rejected'>,
 ): ProgramReport {
   const { types } = program;
@@ -143,6 +149,7 @@ function entryOf(
     hasDrifted: Boolean(drift?.length) && own(driftTypes ?? types).length > 0,
     lostTypes: own(notServing),
     unchangedTypes: own(unchanged),
+    ...(window?.waiting && { waiting: window.waiting.find((each) => own(each.types).length > 0) }),
     runs: runs && new Map(Object.entries(runs).filter(([type]) => types.includes(type))),
   };
 }

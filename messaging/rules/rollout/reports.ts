@@ -10,12 +10,13 @@ import type { Content } from '../../wire/schemas/changes.js';
 import { heldReason, type LostRouter, type ReportSummary, type UnhealthyRouters } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 import { type AppliedReport, activePrograms, type ProgramReport, programOf } from './programs.js';
+import { waitingText } from './windows.js';
 
 /**
  * How far a router has applied the model. `received` means that its program does not report, so it is unknown whether
  * anything was applied.
  */
-export type ApplyState = 'applied' | 'pending' | 'rejected' | 'received';
+export type ApplyState = 'applied' | 'pending' | 'rejected' | 'received' | 'waiting';
 
 export function hasReached(held: Position | null, target: Position): boolean {
   return held !== null && comparable(held, target) && held.index >= target.index;
@@ -27,10 +28,11 @@ export function applyStateOf({
   position,
   inSync,
 }: Pick<RouterView, 'position' | 'inSync'> & {
-  readonly applied?: Pick<AppliedReport, 'position' | 'rejectedCount'> | undefined;
+  readonly applied?: Pick<AppliedReport, 'position' | 'rejectedCount' | 'window'> | undefined;
 }): ApplyState {
   if (applied === undefined) return 'received';
   if (applied.rejectedCount > 0) return 'rejected';
+  if (applied.window?.waiting) return 'waiting';
   return inSync && position !== null && hasReached(applied.position, position) ? 'applied' : 'pending';
 }
 
@@ -103,8 +105,8 @@ export function healthReasonOf(report: AppliedReport | undefined): string {
 const namedMax = 3;
 
 /** `97 applied, 1 rejected (edge-7: port 8443 is in use), 2 offline (edge-8, edge-9)` */
-export function rolloutText({ counts, rejections, pending, offline }: ReportSummary): string {
-  return outcomeText({ counts, rejections, pending, offline });
+export function rolloutText({ counts, rejections, pending, offline, waiting }: ReportSummary): string {
+  return outcomeText({ counts, rejections, pending, offline, waiting });
 }
 
 /** Like {@link rolloutText}, and names the lost routers too. */
@@ -115,6 +117,7 @@ export function outcomeText({
   offline,
   lost = [],
   untried,
+  waiting,
   background,
   ...troubled
 }: Omit<ReportSummary, 'position'>): string {
@@ -128,6 +131,7 @@ export function outcomeText({
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
+    part(counts.waiting ?? 0, 'waiting for a window', waitingText(waiting ?? [])),
     asBeforeText(troubled),
     background
       ? part(background.count, 'in trouble without the change', reasonsText(background.routers, background.count))

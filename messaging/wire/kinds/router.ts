@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { configReferences, configs } from './config.js';
 import { defineKind, roleAttributes } from './kind.js';
+import { windowsSchema } from './window.js';
 
 export const routerKind = defineKind({
   kind: 'router',
@@ -15,6 +16,8 @@ export const routerKind = defineKind({
     /** If true, paths may begin or end at this router, but not pass through it. */
     noTraversal: z.boolean().default(false),
     configs,
+    /** Outside these times, its programs keep what they run. Needs the gate `windows`. */
+    window: windowsSchema,
   },
   references: configReferences,
 });

@@ -893,6 +893,8 @@ export const apiRequestSchema = z.object({
   partOf: requestIdSchema.optional(),
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   overridePolicy: z.string().max(256).optional(),
+  /** For a change of the model or of a rollout: routers apply it also outside their windows. The history records that. */
+  now: z.boolean().optional(),
   /** For a change of the model: a line for its history, cut at 200 bytes. */
   message: z.string().optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */

@@ -29,6 +29,8 @@ export const pastChangeSchema = z.object({
   undoes: z.string().optional(),
   /** Set if the operator overrode the rollout policy. */
   overridesPolicy: z.boolean().optional(),
+  /** Set if the command did not wait for windows. The last 1,000 such commands are known. */
+  now: z.boolean().optional(),
   /** Time of the change, in milliseconds since 1970, by the clock of the leader that accepted the request. */
   at: z.number(),
   type: changeCountSchema.shape.type,

@@ -57,6 +57,7 @@ export const clusterEventTypes = [
   'rollout.started',
   'rollout.stage',
   'rollout.paused',
+  'rollout.waiting',
   'rollout.completed',
   'rollout.failed',
   'rollout.aborted',

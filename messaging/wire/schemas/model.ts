@@ -49,7 +49,14 @@ export type SpecFieldType = 'text' | 'texts' | 'number' | 'boolean';
  * allowed. A field has the same type in every kind. Fields with nested JSON are in {@link documentFields}.
  */
 export const specFields: Readonly<Record<string, Readonly<Record<string, SpecFieldType>>>> = {
-  router: { roleAttributes: 'texts', disabled: 'boolean', cost: 'number', noTraversal: 'boolean', configs: 'texts' },
+  router: {
+    roleAttributes: 'texts',
+    disabled: 'boolean',
+    cost: 'number',
+    noTraversal: 'boolean',
+    configs: 'texts',
+    window: 'text',
+  },
   service: { roleAttributes: 'texts', encryptionRequired: 'boolean', terminatorStrategy: 'text', configs: 'texts' },
   identity: { type: 'text', roleAttributes: 'texts', externalId: 'text', disabled: 'boolean' },
   policy: { type: 'text', semantic: 'text', identityRoles: 'texts', serviceRoles: 'texts', routerRoles: 'texts' },

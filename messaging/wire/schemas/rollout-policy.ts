@@ -42,6 +42,8 @@ export const allowanceSchema = z.object({
       /** The id of the unfinished rollout that stops the router, or that has it in its first stage. */
       rollout: z.string().optional(),
       isStopped: z.boolean().optional(),
+      /** Set if the router has a window, and has yet to apply a write. Its bake time begins when it does. */
+      isWaiting: z.boolean().optional(),
     }),
   ),
 });

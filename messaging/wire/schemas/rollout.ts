@@ -79,6 +79,35 @@ export const programSchema = z.object({
 });
 export type Program = z.infer<typeof programSchema>;
 
+/** The time at which a window opens, in milliseconds since 1970. Null if the router does not know the time zone. */
+const untilSchema = z.number().nullable();
+
+export const windowReportSchema = z.object({
+  /** The rules or handlers that keep new data back. The report's own `position` counts their changes as handled. */
+  waiting: z
+    .array(
+      z.object({
+        types: z.array(entityIdSchema).max(configTypesReportedMax),
+        /** How far this one has applied or rejected its changes. Null if it has waited since the router started. */
+        position: positionSchema.nullable(),
+        until: untilSchema,
+      }),
+    )
+    .max(configTypesReportedMax)
+    .optional(),
+  /** True if the router does not know a time zone of its windows. */
+  lacksZone: z.boolean().optional(),
+  /** Only if the router has a window, and this is more than five minutes: how far its clock is ahead of a controller's. */
+  clockAheadMs: z.number().optional(),
+});
+export type WindowReport = z.infer<typeof windowReportSchema>;
+
+/** The routers that wait for their windows, by the time at which those open, earliest first. */
+export const waitingRoutersSchema = z.array(
+  z.object({ until: untilSchema, count: z.int(), routers: z.array(z.string()) }),
+);
+export type WaitingRouters = z.infer<typeof waitingRoutersSchema>;
+
 /** How far a router's program has applied the changes that it received, and which ones it rejected. */
 export const appliedSchema = z.object({
   /** The program has applied or rejected every change up to this position. Null until it has processed its first model. */
@@ -113,7 +142,7 @@ export const appliedSchema = z.object({
   /** The types whose newest data an agent has rendered to the same files as the data before it. */
   unchanged: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /**
-   * Only beside a rejection: for each type of a handler that rejects something, what the program runs. The value is `none`,
+   * For each type of a handler that rejects something or waits for a window, what the program runs. The value is `none`,
    * `unknown`, or the first 16 hexadecimal digits of the SHA-256 of the data as canonical JSON.
    */
   runs: z.record(entityIdSchema, z.string().max(16)).optional(),
@@ -125,6 +154,8 @@ export const appliedSchema = z.object({
   editsKeptIn: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
   /** Only from an unhealthy agent: how many `retry` messages its process has finished with. */
   retries: z.int().min(0).optional(),
+  /** Present, also if it is empty, if the router would keep a window. */
+  window: windowReportSchema.optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 
@@ -189,6 +220,8 @@ export const rolloutSchema = z.object({
     superseded: z.int().optional(),
     /** Number of routers that were online at the write, and went offline or restarted. Absent if there are none. */
     lost: z.int().optional(),
+    /** Number of online routers that keep the change back until their window opens. Absent if there are none. */
+    waiting: z.int().optional(),
     /** Only in the output of a command that stops several routers: the number of those that have confirmed it. */
     stopped: z.int().optional(),
     /** Number of routers with directed delivery whose parts the change does not touch; see also `concerned`. Absent if there are none. */
@@ -213,6 +246,7 @@ export const rolloutSchema = z.object({
   pending: z.array(z.string()),
   /** Ids of the first 20 offline routers. */
   offline: z.array(z.string()),
+  waiting: waitingRoutersSchema.optional(),
   /** The first 20 lost routers. Present if the request asked for them. */
   lost: z.array(lostRouterSchema).optional(),
   /** The routers whose health check fails, whatever their state. Absent if there are none. */

@@ -115,6 +115,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     keepaliveMs: z.number().optional(),
     /** Present in a large fleet. While NATS is down, a router tries to reconnect once in this time, at a random offset. */
     reconnectSpreadMs: z.number().optional(),
+    /** The controller's time, in milliseconds since 1970. */
+    at: z.number().optional(),
     ...leaderless,
     /**
      * The list of controllers. It is validated separately, so that an invalid list does not invalidate the whole
@@ -223,7 +225,12 @@ const undoQuestionSchema = z.object({
 });
 export type UndoQuestion = z.infer<typeof undoQuestionSchema>;
 /** A refusal lacks the fields. So does `isUndo` if the history does not show it. */
-export const undoAnswerSchema = z.object({ automatic: z.boolean().optional(), isUndo: z.boolean().optional() });
+export const undoAnswerSchema = z.object({
+  automatic: z.boolean().optional(),
+  isUndo: z.boolean().optional(),
+  /** True if that change does not wait for windows. */
+  now: z.boolean().optional(),
+});
 export type UndoAnswer = z.infer<typeof undoAnswerSchema>;
 
 /** Asks for blocks of a file or folder that one of the router's configs refers to. */
@@ -262,7 +269,7 @@ export const syncRequestSchema = z.object({
   piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
   /** With `piece`: `br` if the router takes an answer that is compressed with Brotli. Other values are ignored. */
   encoding: z.string().max(16).optional(),
-  /** If present, the answer is `{ v, automatic, isUndo }`. */
+  /** If present, the answer is `{ v, automatic, isUndo, now }`. */
   undo: undoQuestionSchema.optional(),
   /** If present, the answer is a line `{ v, sizes }`, followed by the first of these blocks, packed. */
   blocks: blocksQuestionSchema.optional(),
@@ -402,6 +409,8 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
     lost: historyMarkSchema.optional(),
   }),
   z.object({ v: messageVersionSchema, what: z.literal('retry') }),
+  /** The change for which the handlers of these types wait has got `--now`. */
+  z.object({ v: messageVersionSchema, what: z.literal('now'), types: z.array(entityIdSchema) }),
   z.object({ v: messageVersionSchema, what: z.literal('settled'), file: z.string() }),
   z.object({
     v: messageVersionSchema,

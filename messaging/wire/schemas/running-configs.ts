@@ -28,6 +28,7 @@ export const configCauses = [
   'pending',
   'no-handler',
   'unproven',
+  'waiting',
 ] as const;
 export type ConfigCause = (typeof configCauses)[number];
 
@@ -48,7 +49,7 @@ export const runningConfigSchema = z.object({
    * Only with `causes`: why the routers are not known to run the model's data. `unverified`: it waits for a health check
    * that failed before it too. `no-rule`: an agent has no rule for the type. `unhealthy`: the program has the data,
    * but its own health check fails. `no-handler`: another program reports nothing about the type. With these last two,
-   * the state may be `current`. `unproven`: the report allows no conclusion.
+   * the state may be `current`. `unproven`: the report allows no conclusion. `waiting`: its window is closed.
    */
   cause: z.enum(configCauses).optional(),
   /** Only with `change`: whether that command has changed this config of these routers, and no later one has. */

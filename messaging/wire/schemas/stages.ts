@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { positionSchema } from '../position.js';
 import { blockHashSchema } from './contents.js';
 import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
-import { rolloutSchema } from './rollout.js';
+import { rolloutSchema, waitingRoutersSchema } from './rollout.js';
 import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
 
 export const stagesMax = 20;
@@ -190,6 +190,10 @@ export const stagedRolloutSchema = z.object({
   /** The operator who ended the rollout, or began to undo it. */
   endedBy: z.string().optional(),
   endedAt: z.number().optional(),
+  /** Present while the stage has gone as far as it can, and waits for the windows of these routers. The leader then drives. */
+  waiting: waitingRoutersSchema.optional(),
+  /** Set if the change does not wait for windows. From the beginning of an undo on, that is said of the undo. */
+  now: z.boolean().optional(),
   /** The title of a rollout whose stage must pass before the next one of this rollout begins, because of `spread`. */
   heldBy: z.string().optional(),
   /** Why the rollout was undone. */
@@ -276,6 +280,8 @@ export const rolloutSummarySchema = z.object({
   driven: z.boolean(),
   /** True if the stage has passed, and the rollout waits for `quorate rollout resume`. */
   paused: z.boolean().optional(),
+  /** The first of the routers for whose windows the stage waits. */
+  waiting: waitingRoutersSchema.optional(),
   passedAt: z.number().optional(),
 });
 export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;

@@ -270,6 +270,8 @@ export const nodeStatusSchema = z.object({
     notServing: z
       .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), types: z.array(z.string()) })) })
       .optional(),
+    /** The routers that miss their windows, or cannot keep them: their number, and the first three with the cause. */
+    offWindow: unhealthyRoutersSchema.optional(),
     /** The routers with files that were changed or deleted by hand: their number, and the first three with the files. */
     drifted: z
       .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), files: z.array(z.string()) })) })

@@ -11,6 +11,8 @@ export interface RequestContext {
   /** The name of the cluster, if the sender overrides the rollout policy. */
   readonly overridePolicy?: string | undefined;
   readonly message?: string | undefined;
+  /** Whether the change does not wait for windows. */
+  readonly now?: boolean | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
   /** Whether the subject is one for keys with the access `deploy`. */

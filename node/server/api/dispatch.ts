@@ -53,6 +53,7 @@ export function dispatch(
     partOf,
     overridePolicy,
     message,
+    now,
     origin = null,
     params,
   } = validate(compiled(apiRequestSchema), body, 'invalid-request', 'the request');
@@ -77,6 +78,7 @@ export function dispatch(
     partOf,
     overridePolicy,
     message,
+    now,
     origin,
     protocolMax,
     from,

@@ -119,6 +119,7 @@ export function pastChange(
     ...(row.message === undefined ? {} : { message: row.message }),
     ...(row.undoes === undefined ? {} : { undoes: row.undoes }),
     ...(journal.record('policyOverride', commandIdOf(row)) && { overridesPolicy: true }),
+    ...(journal.record('nowCommand', commandIdOf(row)) && { now: true }),
     at,
     type,
     entity,

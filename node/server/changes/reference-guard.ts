@@ -1,9 +1,12 @@
-/** Holds every write on the leader to the rules for references that the state machine cannot judge. */
+/** Holds every write on the leader to the rules for references and windows that the state machine cannot judge. */
+
 import { referencesOf } from '../../../messaging/contents/references.js';
 import { needsPlainData, plainReaderRefusal } from '../../../messaging/rules/model/plain-readers.js';
+import { ignoredWindowError } from '../../../messaging/rules/rollout/windows.js';
 import { afterWrites, type PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../../messaging/wire/kinds/window.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { type EntityCommand, isGateRaised, type ModelStore, pendingWriteOf, subjectOf } from '../../model/index.js';
 
@@ -11,6 +14,7 @@ export interface RouterAbilities {
   /** Whether the router has connected with a version that cannot fetch contents. */
   isPlainOnly(router: string): boolean;
   isRefused(router: string): boolean;
+  ignoresWindow(router: string): boolean;
 }
 
 const hasReferences = ({ kind, patch }: PendingWrite): boolean => referencesOf({ kind, spec: patch.spec }).length > 0;
@@ -39,6 +43,11 @@ export class ReferenceGuard {
         `the config ${referring.id} refers to stored files, which are not enabled yet`,
       );
     const routers = this.#routers();
+    const windowed = given.filter(({ kind, patch }) => kind === 'router' && patch.spec?.['window'] != null);
+    if (windowed.length > 0 && !isGateRaised(model, 'windows'))
+      return new QuorateError('gate-closed', 'windows are not enabled yet');
+    const ignoring = windowed.filter(({ id }) => routers.ignoresWindow(id) && !windowsOf(model.get('router', id)));
+    if (ignoring.length > 0 && !sparesRefused) return ignoredWindowError(ignoring.map(({ id }) => id));
     const isPlainOnly = (id: string) => routers.isPlainOnly(id) && !(sparesRefused && routers.isRefused(id));
     const usersOf = (write: PendingWrite) => {
       if (hasReferences(write)) return model.referrers('config', write.id, Number.MAX_SAFE_INTEGER);
@@ -61,7 +70,12 @@ export class ReferenceGuard {
   /** Proposes a command unless it is refused. A retry gets the outcome of the first request. */
   guarded<Result>(command: EntityCommand, propose: () => Promise<Result>): Promise<Result> {
     const subject = subjectOf(command);
-    if (subject.spec?.['configs'] === undefined && referencesOf(subject).length === 0) return propose();
+    if (
+      subject.spec?.['configs'] === undefined &&
+      subject.spec?.['window'] == null &&
+      referencesOf(subject).length === 0
+    )
+      return propose();
     const write = pendingWriteOf(command);
     const refusal = this.refusalOf([write], command.rollout !== undefined);
     if (refusal !== null && this.#model.outcomeOf(command.requestId) === undefined) return Promise.reject(refusal);

@@ -26,7 +26,7 @@ export function backgroundIn({ given, fleetSize, illAhead }: StageFacts): readon
   const covered = new Set(
     witnesses.flatMap((each) => {
       if (each.state.type === 'good' || each.isPartlyGood) return [...each.tests, ...each.renders];
-      return each.state.type === 'pending' && !failing.includes(each) ? each.subjects : [];
+      return ['pending', 'waiting'].includes(each.state.type) && !failing.includes(each) ? each.subjects : [];
     }),
   );
   return failing.filter(({ subjects, isExcused }) => !isExcused && subjects.every((each) => covered.has(each)));

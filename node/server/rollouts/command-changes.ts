@@ -6,6 +6,7 @@
 import type { AppliedReport } from '../../../messaging/rules/rollout/programs.js';
 import { hasReached, ignoresType, keepsChange } from '../../../messaging/rules/rollout/reports.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { changedConfigsBetween } from '../../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
@@ -18,6 +19,7 @@ import { CommandReach } from './command-reach.js';
 
 export type RouterVerdict =
   | { readonly state: 'applied' | 'received' | 'pending' | 'superseded' }
+  | { readonly state: 'waiting'; readonly until: number | null; readonly types: readonly string[] }
   | { readonly state: 'rejected'; readonly rejection: Rejection; readonly final: boolean | undefined };
 
 /** The command's last change of one entity. */
@@ -48,6 +50,8 @@ export class CommandChanges {
   readonly #replaced = new Set<Written>();
   /** The configs that the command has added to each router. */
   readonly #addedConfigs = new Map<string, readonly string[]>();
+  /** The configs that it has added to each router or taken from it, or all if it has enabled the router. */
+  readonly #movedConfigs = new Map<string, readonly string[]>();
   /** The types of the configs that the command has written. */
   readonly #changedTypes = new Set<string>();
   /** Caches the type of each config. */
@@ -111,6 +115,15 @@ export class CommandChanges {
     return typesOf(changed).some((type) => ignoresType(applied, type));
   }
 
+  /** Whether the command has changed what the router has for one of these types. */
+  hasChangedTypes(router: string, types: readonly string[]): boolean {
+    const held = configIdsOf(this.#model.get('router', router) ?? { spec: {} });
+    const changed = held.filter((id) => this.#written.get(entityKey({ kind: 'config', id }))?.changesSpec);
+    return [...changed, ...(this.#movedConfigs.get(router) ?? [])].some((id) =>
+      types.includes(this.#typeOf(id) ?? types[0] ?? ''),
+    );
+  }
+
   #typeOf(id: string): string | undefined {
     const config = this.#types.has(id) ? undefined : this.#model.get('config', id);
     if (config) this.#types.set(id, typeOfConfig(config));
@@ -162,9 +175,12 @@ export class CommandChanges {
     this.reach.add(row);
     this.#first = row;
     if (kind === 'config') this.#changedTypes.add(typeOfConfig(entity));
+    if (kind === 'config' && type === 'deleted') this.#types.set(id, typeOfConfig(entity));
     if (kind !== 'router' || type === 'deleted') return;
     const had = configIdsOf(contentBefore(row) ?? { spec: {} });
     const added = configIdsOf(entity).filter((config) => !had.includes(config));
+    const moved = changedConfigsBetween({ spec: replaced?.spec?.['disabled'] ? {} : { configs: had } }, entity);
+    this.#movedConfigs.set(id, [...moved, ...(this.#movedConfigs.get(id) ?? [])]);
     this.#addedConfigs.set(id, [...added, ...(this.#addedConfigs.get(id) ?? [])]);
   }
 

@@ -3,9 +3,16 @@
  * verdict on a command (`command-verdict.ts`). A router without a rejection runs the model at the position that it has applied. Any other
  * router reports the hash of what it runs. Pure.
  */
+
 import assert from 'node:assert';
 import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
-import { type AppliedReport, programOf, reportOf } from '../../../messaging/rules/rollout/programs.js';
+import {
+  type AppliedReport,
+  type ProgramReport,
+  programOf,
+  reportOf,
+} from '../../../messaging/rules/rollout/programs.js';
+import { openingText } from '../../../messaging/wire/kinds/window.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { ConfigHistory, ConfigState, Data } from './config-history.js';
@@ -37,9 +44,9 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
   return Array.from(all, ([type, { config: given }]) => {
     const reported = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
     const isInBetween = isCurrent(reported) && mayRunOtherData(history, router, type, row, wanted.get(type));
-    const finding = isInBetween ? inBetween : reported;
-    const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
     const program = programOf(applied, type);
+    const finding = isInBetween ? inBetween : withWait(reported, program);
+    const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
     if (isCurrent(finding))
       return {
         ...common,
@@ -63,6 +70,13 @@ function keptAfterRemoval(history: History, router: Reporting): readonly (readon
     const config = [...ids].flatMap((id) => history.statesOf(id)).findLast((each) => each.type === type);
     return config === undefined ? [] : [[type, givenBy(config, router)] as const];
   });
+}
+
+function withWait(finding: Finding, program: ProgramReport | undefined): Finding {
+  if (program?.waiting === undefined || isCurrent(finding) || !['pending', 'rejected'].includes(finding.cause ?? ''))
+    return finding;
+  const reason = `waits for its window, until ${openingText(program.waiting.until)}`;
+  return { ...finding, state: 'not-received', cause: 'waiting', reason };
 }
 
 const inBetween: Finding = {

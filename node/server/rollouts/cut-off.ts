@@ -36,7 +36,7 @@ export function watchedAfterPause(watched: Watched, reports: readonly TimedRepor
  * @param activeAtMs when the rollout was last driven or written
  */
 export function pauseStartOf(rollout: StagedRollout, activeAtMs: number): number {
-  return isPaused(rollout) ? -Infinity : activeAtMs + rollout.bakeMs;
+  return isPaused(rollout) || rollout.waiting ? -Infinity : activeAtMs + rollout.bakeMs;
 }
 
 /**
@@ -63,7 +63,7 @@ export function silentWithoutChange(
   reports: ReadonlyMap<string, Report>,
   reached: ReadonlySet<string>,
 ): readonly string[] {
-  if (isPaused(rollout)) return [];
+  if (isPaused(rollout) || rollout.waiting) return [];
   return (rollout.onlineAtStart?.routers ?? []).filter((id) => reports.get(id)?.isSilent && !reached.has(id));
 }
 

@@ -1,5 +1,7 @@
 /** The leader's next step in a rollout. Pure. */
+
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import type { WaitingRouters } from '../../../messaging/wire/schemas/rollout.js';
 import {
   hasStagePassed,
   isPaused,
@@ -16,6 +18,8 @@ export interface JudgedStage {
   readonly failure?:
     | { readonly reason: string; readonly spared: readonly string[]; readonly isForeign?: boolean }
     | undefined;
+  /** Present if the stage can go no further until the windows of these routers open. */
+  readonly waiting?: WaitingRouters | undefined;
   /** Present if further routers must test the change now. */
   readonly canaries?: readonly Participant[] | undefined;
 }
@@ -23,6 +27,7 @@ export interface JudgedStage {
 export type RolloutStep =
   | { readonly type: 'wait' | 'complete' }
   | { readonly type: 'write'; readonly stage: number }
+  | { readonly type: 'note-waiting'; readonly waiting: WaitingRouters | undefined }
   | { readonly type: 'pass'; readonly progress: StageProgress }
   | { readonly type: 'add-canaries'; readonly canaries: readonly Participant[] }
   | { readonly type: 'undo' | 'halt'; readonly reason?: string; readonly failedOn?: readonly string[] };
@@ -34,6 +39,8 @@ const abandonedAfterMs = 60_000;
 export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): RolloutStep {
   const { state, stage, stages, drive } = rollout;
   if (state === 'running' && rollout.halted !== undefined) return { type: 'wait' };
+  if (judged && drive && !judged.failure && JSON.stringify(judged.waiting) !== JSON.stringify(rollout.waiting))
+    return { type: 'note-waiting', waiting: judged.waiting };
   if (judged?.canaries !== undefined) return { type: 'add-canaries', canaries: judged.canaries };
   if (judged?.progress.state === 'passed' && !hasStagePassed(rollout))
     return { type: 'pass', progress: judged.progress };
@@ -64,6 +71,9 @@ export function needsNoClient(rollout: StagedRollout): boolean {
 export function hasStalled(rollout: StagedRollout, undrivenMs: number): boolean {
   if (rollout.state !== 'running') return false;
   return (
-    rollout.halted !== undefined || isPaused(rollout) || (!needsNoClient(rollout) && undrivenMs >= abandonedAfterMs)
+    rollout.halted !== undefined ||
+    isPaused(rollout) ||
+    rollout.waiting !== undefined ||
+    (!needsNoClient(rollout) && undrivenMs >= abandonedAfterMs)
   );
 }

@@ -7,6 +7,7 @@ import { subjectsAmong } from '../../../messaging/rules/rollout-policy/untried.j
 import { cached } from '../../../messaging/util/memoize.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { type Windows, windowsOf } from '../../../messaging/wire/kinds/window.js';
 import { patchFor } from '../../../messaging/wire/model/changed-configs.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -33,6 +34,7 @@ export interface Participant {
     readonly subjects: string[];
   }[];
   readonly subjects: readonly string[];
+  readonly windows?: Windows | undefined;
   /** The indexes of the planned writes that concern this router alone. */
   readonly writes: readonly number[];
   /** The types of its configs before the rollout, and now. */
@@ -152,6 +154,7 @@ function changesIn(stage: Stage) {
       );
     const changed = held.filter((id) => !had.includes(id) || edits.some((edit) => edit.id === id));
     return {
+      windows: rollout.now ? undefined : windowsOf(model.get('router', router)),
       isDisabled: own.some(({ patch }) => patch.spec?.['disabled'] === true),
       configs: changed.flatMap((id) =>
         typesOf([id]).map((type) => ({

@@ -21,6 +21,7 @@ import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-wri
 import { checkPolicy, policyText } from '../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../../messaging/wire/kinds/window.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import type { RolloutStart } from '../../../messaging/wire/schemas/stages.js';
@@ -41,6 +42,7 @@ import {
   recentlyChanged,
   routersOf,
   subjectOf,
+  waitingWrites,
 } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { EventPublisher } from '../publish/events.js';
@@ -177,6 +179,33 @@ export class PolicyGuard {
       withoutStagedData,
     );
     return { before, after: afterWrites(before, writes) };
+  }
+
+  /** Begins the bake time of the routers with windows that have applied their writes, or no longer count. */
+  async noteApplied(replica: Replica): Promise<void> {
+    const { model, clock, reports } = this.#deps;
+    const waiting = waitingWrites(model);
+    if (waiting.length === 0) return;
+    const newest = lastChangeOf(requireMeta(model));
+    const ids = new Set(waiting.map(([router]) => router));
+    const seen = new Map(
+      Array.from(
+        reports().progress((id) => ids.has(id)),
+        (each) => [each.id, each],
+      ),
+    );
+    const routers = waiting.filter(([router, index]) => {
+      const { applied } = seen.get(router) ?? {};
+      const written = { ...newest, index: Math.min(index, newest.index) };
+      const positions = [
+        applied?.position ?? null,
+        ...(applied?.window?.waiting ?? []).map(({ position }) => position),
+      ];
+      const isGone = !windowsOf(model.get('router', router)) || !(this.#isInService(router) || this.#isOnline(router));
+      return isGone || positions.every((position) => hasReached(position, written));
+    });
+    if (routers.length > 0)
+      await propose(unlessPaused(replica, model), { type: 'policy.applied', routers, at: clock.now() });
   }
 
   /** See {@link spreadConflict}. */

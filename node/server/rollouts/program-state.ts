@@ -80,7 +80,7 @@ function rankOf(program: JudgedProgram): number {
   if (types.length === 0 && condition.wasUnhealthy && report.hasRecovered !== true && state.type !== 'harmed') return 0;
   // An undo could take a fix away from a program that has recovered.
   if (state.type === 'good') return condition.unhealthyAtStage ? 2 : 1;
-  const rank = { offline: 3, 'as before': 3, pending: 4, unknown: 5, harmed: 6 }[state.type];
+  const rank = { offline: 3, waiting: 3, 'as before': 3, pending: 4, unknown: 5, harmed: 6 }[state.type];
   // Illness that began without the change may be background, so it must not hide anything else.
   return rank > 3 && !isIllWithoutChange(program) ? rank + 3 : rank;
 }

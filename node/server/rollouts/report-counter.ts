@@ -3,7 +3,9 @@
  * change is decided by comparing positions. The journal is read only if that does not settle the outcome.
  */
 
+import { withoutPrograms } from '../../../messaging/rules/rollout/programs.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rules/rollout/reports.js';
+import { waitingRouters } from '../../../messaging/rules/rollout/windows.js';
 import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -165,6 +167,7 @@ export function summaryOf(
   const offline = [...idsOf('offline'), ...disabled];
   const rejected = outcomes.filter((each) => each.state === 'rejected');
   const lost = outcomes.filter((each) => each.state === 'lost');
+  const waiting = outcomes.filter((each) => each.state === 'waiting');
   const unhandled = idsOf('received')
     .slice(0, receivedExaminedMax)
     .filter((id) => configIdsOf(model.get('router', id) ?? { spec: {} }).length > 0);
@@ -180,7 +183,9 @@ export function summaryOf(
       ...(disabled.length > 0 && { disabled: disabled.length }),
       ...(superseded > 0 && { superseded }),
       ...(lost.length > 0 && { lost: lost.length }),
+      ...(waiting.length > 0 && { waiting: waiting.length }),
     },
+    ...(waiting.length > 0 && { waiting: waitingRouters(waiting) }),
     rejections: rejected
       .sort((one, other) => certaintyOf(other) - certaintyOf(one))
       .slice(0, rolloutListedMax)
@@ -196,7 +201,7 @@ export function summaryOf(
 /** Whether the router's state follows from its positions alone, whatever the command changed. */
 function isDecidedByPosition({ presence, position, applied, ended }: Progress, target: Position): boolean {
   const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
-  const hasRemarks = applied?.rejectedCount || applied?.replaced || applied?.isAgent;
+  const hasRemarks = applied?.rejectedCount || applied?.replaced || applied?.isAgent || applied?.window?.waiting;
   return presence === 'online' && ended.length === 0 && !hasMovedOn && !hasRemarks;
 }
 
@@ -223,8 +228,21 @@ function outcomeOf(
   return present;
 }
 
-function verdictOf(router: Progress, target: Position, command: CommandChanges | null): RouterVerdict {
+function verdictOf(given: Progress, target: Position, command: CommandChanges | null): RouterVerdict {
+  const { id, applied } = given;
+  const waiting = (applied?.programs ?? []).filter(
+    ({ types, waiting }) =>
+      waiting && !hasReached(waiting.position, target) && command?.hasChangedTypes(id, types) !== false,
+  );
+  // What a program that waits still rejects is earlier data.
+  const router = applied && waiting.length > 0 ? { ...given, applied: withoutPrograms(applied, waiting) } : given;
   const reported = command?.verdictOf(router) ?? verdictOnModel(router, target);
+  if (waiting.length > 0 && reported.state !== 'rejected' && stateAt(target, router) === 'applied')
+    return {
+      state: 'waiting',
+      until: waiting[0]?.waiting?.until ?? null,
+      types: waiting.flatMap(({ types }) => types),
+    };
   return reported.state === 'applied' && command?.isIgnoredBy(router) ? { state: 'received' } : reported;
 }
 

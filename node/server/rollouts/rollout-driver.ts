@@ -49,6 +49,8 @@ export interface LeaderContext extends Omit<StageWriteDeps, 'model'>, JudgeConte
   readonly policy: PolicyGuard;
   /** Whether that operator overrides the rollout policy. */
   readonly overridesPolicy: boolean;
+  /** Whether the request has `--now`. */
+  readonly isNow?: boolean;
 }
 
 export interface DriverDeps {
@@ -114,7 +116,9 @@ export class RolloutDriver {
       rollout = await this.#store.update(leading, rollout, {
         drivers,
         drive: drive ?? kept,
-        ...((isPaused(rollout) || !this.isDriven(rollout)) && {
+        waiting: undefined,
+        ...(leading.isNow && { now: true }),
+        ...((isPaused(rollout) || rollout.waiting || !this.isDriven(rollout)) && {
           onlineAtStart: await this.#watchedOnResume(leading, rollout),
         }),
         halted: undefined,
@@ -139,7 +143,7 @@ export class RolloutDriver {
       if (as === 'undone' || rollout.state === 'undoing') {
         // An abort must work even if the stage cannot be judged.
         const judged = await this.#judged(leading, rollout, false).catch(() => null);
-        return this.#undo(leading, rollout, reason, judged?.failedOn);
+        return this.#undo(leading, rollout, reason, judged?.failedOn, leading.isNow);
       }
       if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
       return this.#complete(leading, await this.#permitted(leading, rollout, rollout.stages.length));
@@ -241,9 +245,12 @@ export class RolloutDriver {
       return true;
     }
     const begun = await this.#deps.shared.run(async () => {
-      const heldBy = this.#holderOf(leading, rollout, step)?.title;
-      if (heldBy === undefined) return this.#withRoutersOf(leading, rollout, step);
-      if (heldBy !== rollout.heldBy) await this.#store.update(leading, rollout, { heldBy });
+      const holder = this.#holderOf(leading, rollout, step);
+      if (holder === undefined) return this.#withRoutersOf(leading, rollout, step);
+      // No command waits for a window.
+      const drive = holder.waiting && rollout.drive ? { ...rollout.drive, detach: true } : rollout.drive;
+      if (holder.title !== rollout.heldBy || drive?.detach !== rollout.drive?.detach)
+        await this.#store.update(leading, rollout, { heldBy: holder.title, drive });
       return undefined;
     });
     if (begun !== undefined) await this.#writeThrough(leading, begun, begun.stage);
@@ -343,9 +350,18 @@ export class RolloutDriver {
       case 'halt':
         return this.#store.update(leading, rollout, {
           halted: step.reason,
+          waiting: undefined,
           failedOn: step.failedOn?.slice(),
           drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
         });
+      case 'note-waiting': {
+        const { drive, onlineAtStart } = rollout;
+        const { waiting } = step;
+        if (waiting)
+          return this.#store.update(leading, rollout, { waiting, drive: drive && { ...drive, detach: true } });
+        const watched = watchedAfterPause(onlineAtStart, [...leading.reports.progress()], -Infinity);
+        return this.#store.update(leading, rollout, { waiting, onlineAtStart: watched });
+      }
       case 'pass': {
         const { stage, results = [] } = rollout;
         const { routers, excused } = step.progress;
@@ -371,6 +387,7 @@ export class RolloutDriver {
       this.#store.update(leading, rollout, {
         returning: undefined,
         heldBy: undefined,
+        waiting: undefined,
         healthyElsewhere: undefined,
         programFaults: undefined,
         onlineAtStart: undefined,
@@ -385,11 +402,14 @@ export class RolloutDriver {
     given: StagedRollout,
     reason: string | undefined,
     failedOn?: readonly string[],
+    isNow?: boolean,
   ): Promise<StagedRollout> {
     const rollout =
       given.state === 'running'
         ? await this.#store.update(leading, given, {
             state: 'undoing',
+            now: isNow || undefined,
+            waiting: undefined,
             endedBy: leading.by,
             reason,
             failedOn: failedOn?.slice(),
@@ -445,6 +465,7 @@ export class RolloutDriver {
       stage,
       returning: undefined,
       heldBy: undefined,
+      waiting: undefined,
       ...this.#conditionsWith(leading, rollout, added),
     });
   }

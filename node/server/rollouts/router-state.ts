@@ -37,12 +37,13 @@ export interface RouterReport extends Pick<Progress, 'presence' | 'applied'> {
 }
 
 export type RouterState =
-  | { readonly type: 'good' | 'pending' | 'offline' }
+  | { readonly type: 'good' | 'pending' | 'offline' | 'waiting' }
   | { readonly type: 'harmed' | 'as before'; readonly by: 'health' | 'rejection' }
   | { readonly type: 'unknown'; readonly cause: LostRouter['cause'] };
 
 export function stateOf(condition: Condition, report: RouterReport): RouterState {
   const { presence, applied, verdict, ended, hasTime } = report;
+  if (verdict.state === 'waiting') return { type: presence === 'offline' ? 'offline' : 'waiting' };
   const isSick = condition.wasUnhealthy && report.hasRecovered !== true;
   if (presence === 'offline' && condition.offlineAtStage && (isSick || ended === undefined)) return { type: 'offline' };
   // A router that does not serve may be restarting for that cause.

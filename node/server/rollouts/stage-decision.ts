@@ -49,7 +49,10 @@ export function decideStage(all: StageFacts): StageDecision {
     awaitUndecidedRouters(evidence) ??
     awaitCutOffRouters(facts) ??
     stopRefutedData(facts, evidence) ??
+    // Rule 8: no stage passes beside the harm of another rollout.
     awaitHarmOfOthers(facts) ??
+    // Rule 9: a stage waits until each online router has had its window.
+    awaitWindows(facts, evidence) ??
     // Rule 3: ready routers go first.
     addCanaries(facts, evidence) ??
     // Rule 4: a stage passes on evidence.
@@ -117,6 +120,13 @@ function awaitHarmOfOthers({ harmedByOthers = [], isOverdue }: StageFacts): Stag
   return isOverdue
     ? { type: 'fail', routers: [], spared: [], isProvisional: false, isForeign: true }
     : { type: 'wait' };
+}
+
+function awaitWindows({ stage }: StageFacts, { judged }: Evidence): StageDecision | undefined {
+  if (!judged.some(({ state }) => state.type === 'waiting')) return undefined;
+  const hasChanged = ({ stage: own, state }: GivenRouter) =>
+    own === stage && state.type !== 'waiting' && state.type !== 'offline';
+  return { type: 'window', bakesFirst: judged.some(hasChanged) };
 }
 
 function addCanaries(facts: StageFacts, evidence: Evidence): StageDecision | undefined {
@@ -218,7 +228,9 @@ function nextCanaries(
   { users, open, unchecked }: Evidence,
   { stage, given, roundSize }: StageFacts,
 ): readonly string[] {
-  const present = users.filter(({ presence }) => presence === 'able');
+  const present = users
+    .filter(({ presence }) => presence === 'able')
+    .sort((one, other) => (one.opensAt ?? 0) - (other.opensAt ?? 0));
   const wanted = new Set(unchecked.length > 0 ? unchecked : open);
   const checking = present.filter((router) => checksOf(router).some((each) => wanted.has(each)));
   const able = checking.length > 0 || unchecked.length > 0 ? checking : present;

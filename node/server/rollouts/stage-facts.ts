@@ -5,6 +5,7 @@ import { handlesType } from '../../../messaging/rules/rollout/reports.js';
 import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
 import { evidenceOf } from '../../../messaging/rules/rollout/unchecked.js';
 import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { nextChances } from '../../../messaging/wire/kinds/window.js';
 import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
@@ -24,6 +25,8 @@ export interface Observation {
   /** The routers on which another rollout has harmed its own program, each with the title of that rollout. */
   readonly harmedByOthers?: ReadonlyMap<string, string>;
   readonly nowMs: number;
+  /** Milliseconds since 1970, for windows. */
+  readonly at?: number;
 }
 
 export type ReportedRouter = GivenRouter & {
@@ -37,13 +40,16 @@ export function factsOf(
   { rollout, plan }: Omit<Stage, 'model'>,
   { routers, withdrawn }: Participants,
   watch: StageWatch,
-  { reports, verdictOf, mayBeOnline, harmedByOthers, nowMs }: Observation,
+  { reports, verdictOf, mayBeOnline, harmedByOthers, nowMs, at = 0 }: Observation,
 ): ReportedStage {
   const { stage, reservation, repeats } = rollout;
   const conditionOf = conditionsIn(rollout);
   const timeoutMs = rollout.drive?.timeoutMs;
   // Half of the timeout, so that routers with a fault cannot make the stage overdue.
   const hasTime = nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2;
+  const nextChance = nextChances(at);
+  // Such a rollout can take days, so nobody knows whether a router that a new leader finds offline has gone with the change.
+  const hasWindows = routers.some(({ windows }) => windows !== undefined);
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
   const routerOf = ({ id, stage, subjects, configs }: Participant) => ({
     id,
@@ -64,6 +70,21 @@ export function factsOf(
     ),
   );
 
+  /** Defined if the router waits for its window. */
+  const windowVerdictOf = (
+    { id, windows }: Participant,
+    verdicts: readonly RouterVerdict[],
+  ): RouterVerdict | undefined => {
+    if (windows === undefined) return undefined;
+    const [verdict = pending] = ['rejected', 'waiting', 'pending', 'applied', 'received', 'superseded'].flatMap(
+      (state) => verdicts.filter((each) => each.state === state),
+    );
+    const opensAt = nextChance(windows) > at ? nextChance(windows) : undefined;
+    const seen = reports.get(id);
+    const isOnline = seen === undefined ? mayBeOnline(id) : seen.presence !== 'offline';
+    const judged = watch.windows.verdictOn(id, { verdict, isOnline, opensAt, isLate: !hasTime }, nowMs);
+    return judged.state === 'waiting' ? judged : undefined;
+  };
   const judgedPrograms = (participant: Participant): readonly JudgedProgram[] => {
     const { id, configs } = participant;
     const seen = withOverdueChecks(reports.get(id), watch.overdueChecks(id, timeoutMs ?? Infinity, nowMs));
@@ -72,10 +93,29 @@ export function factsOf(
       seen?.applied,
       configs.map(({ type }) => type),
     );
-    return views.map((view) => {
-      const { key, condition, applied } = view;
+    const verdicts = views.map(({ applied }) => {
       const own = seen && { ...seen, applied };
-      const verdict = own ? checkedVerdict(verdictOf(own), participant, own, reservation !== undefined) : pending;
+      return own ? checkedVerdict(verdictOf(own), participant, own, reservation !== undefined) : pending;
+    });
+    const wait = windowVerdictOf(participant, verdicts);
+    const waitedAtMs = watch.windows.waitedAtMs(id);
+    const isBaked =
+      rollout.waiting &&
+      nowMs - waitedAtMs > rollout.bakeMs &&
+      verdicts.every(({ state }) => state === 'applied' || state === 'received');
+    if (seen && (wait || isBaked)) watch.forgive(seen);
+    return views.map((given, place) => {
+      const { key, applied } = given;
+      const own = seen && { ...seen, applied };
+      const reported = verdicts[place] ?? pending;
+      const verdict = wait ?? (reported.state === 'waiting' ? pending : reported);
+      const wasIll = hasWindows && watch.windows.wasIllBefore(`${id} ${key}`, verdict, applied?.health?.healthy);
+      const condition = {
+        ...given.condition,
+        ...(hasWindows && { offlineAtStage: true }),
+        ...(wasIll && { unhealthyAtStage: true }),
+      };
+      const view = { ...given, condition };
       // A ready router that was online for its stage is awaited, even if this leader has not heard of it yet.
       const isAway = (condition.offlineAtStage || condition.wasUnhealthy) && !mayBeOnline(id);
       const wasUnhealthy = condition.wasUnhealthy || condition.unhealthyAtStage;
@@ -84,7 +124,7 @@ export function factsOf(
         applied,
         presence: seen?.presence ?? (isAway ? 'offline' : 'unheard'),
         ...watch.observe(own ?? { id, ended: [] }, verdict, wasUnhealthy, nowMs, key),
-        hasTime: hasTime && participant.stage === stage,
+        hasTime: (hasTime && participant.stage === stage) || nowMs - waitedAtMs < (timeoutMs ?? 0) / 2,
       };
       return { ...view, report, state: stateOf(condition, report) };
     });
@@ -187,7 +227,12 @@ export function factsOf(
     harmedByOthers: given.flatMap(({ id, isExcused }) => (harmedByOthers?.has(id) && !isExcused ? id : [])),
     silent: silentWithoutChange(rollout, reports, reached),
     onlineAtStart: rollout.onlineAtStart?.count ?? 0,
-    later: others.map((each) => ({ ...routerOf(each), presence: presenceOf(each), readyFor: readySubjectsOf(each) })),
+    later: others.map((each) => ({
+      ...routerOf(each),
+      presence: presenceOf(each),
+      readyFor: readySubjectsOf(each),
+      opensAt: nextChance(each.windows),
+    })),
     latest: plan.stages[stage - 1]?.slice(-(rollout.early?.find((each) => each.stage === stage)?.latest ?? 0)) ?? [],
     hasPassed: hasStagePassed(rollout),
     hasLostCanary: withdrawn.length > 0,

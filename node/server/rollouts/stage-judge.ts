@@ -46,13 +46,13 @@ export interface JudgeContext {
 
 export class StageJudge {
   readonly #storage: { readonly model: ModelStore };
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #clock: Pick<Clock, 'monotonicMs' | 'now'>;
   readonly #inChange = boundedCache<string, InChange>(1);
   #watch: StageWatch | undefined;
   /** Read once for each change of the model or of the stage. */
   #participants: { readonly key: string; readonly value: Participants } | undefined;
 
-  constructor(storage: { readonly model: ModelStore }, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(storage: { readonly model: ModelStore }, clock: Pick<Clock, 'monotonicMs' | 'now'>) {
     this.#storage = storage;
     this.#clock = clock;
   }
@@ -95,7 +95,7 @@ export class StageJudge {
     const { position, verdictOf } = await verdictsOn(rollout, watch, counter);
     const stage = { rollout, plan, model };
     const nowMs = this.#clock.monotonicMs();
-    const key = [watch.key, rollout.written, formatPosition(lastChangeOf(requireMeta(model)))].join(' ');
+    const key = [watch.key, rollout.written, rollout.now, formatPosition(lastChangeOf(requireMeta(model)))].join(' ');
     if (this.#participants?.key !== key)
       this.#participants = { key, value: participantsOf(stage, reports.isInService) };
     const participants = this.#participants.value;
@@ -106,10 +106,17 @@ export class StageJudge {
       nowMs,
       reports: new Map(own.reports.map((each) => [each.id, each])),
       harmedByOthers: own.harmed,
+      at: this.#clock.now(),
       mayBeOnline: (id) => reports.presence.mayBeOnline(id),
     });
     if (drives)
       reports.prompt([...(watch.shouldPrompt(awaited.length, nowMs) ? awaited : []), ...unheard], 'heartbeat');
+    // These routers had the change before it got `--now`.
+    const pending = new Set(drives && rollout.now ? awaited : []);
+    for (const router of own.reports) {
+      const verdict = pending.has(router.id) ? verdictOf(router) : undefined;
+      if (verdict?.state === 'waiting') reports.hurry(router.id, verdict.types);
+    }
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
     const mustWait = judged.canaries && rollout.reservation && policy.hasJustChanged(participants.withdrawn);
     return mustWait ? { ...judged, canaries: undefined } : judged;
@@ -184,9 +191,12 @@ export function judgeStage(
     watch.excused = [...excused, ...added].map((each, at) => (at < rolloutListedMax ? each : { router: each.router }));
     return judgeStage(stage, participants, watch, observation);
   }
-  const online = counted.flatMap(({ id, report }) => (report.presence === 'online' && reports.get(id)) || []);
-  const isBaking = decision.type === 'add' || decision.type === 'pass';
-  const bakeMs = facts.hasPassed || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
+  const online = counted.flatMap(
+    ({ id, state, report }) => (report.presence === 'online' && state.type !== 'waiting' && reports.get(id)) || [],
+  );
+  const isBaking = decision.type === 'add' || decision.type === 'pass' || decision.type === 'window';
+  const isUnchanged = decision.type === 'window' && !decision.bakesFirst;
+  const bakeMs = facts.hasPassed || isUnchanged || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
   const timeoutMs = rollout.drive?.timeoutMs ?? 0;
   if (!isBaking) watch.wait(nowMs);
   const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs, timeoutMs) : { leftMs: bakeMs, unheard: [] };
@@ -196,9 +206,15 @@ export function judgeStage(
     reason: `the rollout of ${observation.harmedByOthers?.get(router)}`,
   }));
   const progress = {
-    state: ({ wait: 'waiting', fail: 'failed', add: 'baking', pass: isBaked ? 'passed' : 'baking' } as const)[
-      decision.type
-    ],
+    state: (
+      {
+        wait: 'waiting',
+        window: isBaked ? 'waiting' : 'baking',
+        fail: 'failed',
+        add: 'baking',
+        pass: isBaked ? 'passed' : 'baking',
+      } as const
+    )[decision.type],
     bakeLeftMs: leftMs,
     routers: {
       ...stageSummary(counted, failed, { model, position }),
@@ -227,6 +243,7 @@ export function judgeStage(
       decision.type === 'fail'
         ? { reason: failureText(progress, cause), spared: decision.spared, isForeign: decision.isForeign }
         : undefined,
+    waiting: decision.type === 'window' && isBaked ? progress.routers.waiting : undefined,
     canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
   };
   const judged = watch.settle(current, decision, Math.min(rollout.bakeMs, timeoutMs / 2), nowMs);

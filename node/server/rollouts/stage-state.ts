@@ -49,6 +49,8 @@ export interface LaterRouter extends Router {
   readonly presence: 'able' | 'online' | 'unknown' | 'offline';
   /** Those of its subjects whose programs were ready at the start, even if another program was not. */
   readonly readyFor?: readonly string[];
+  /** When it could take the change. */
+  readonly opensAt?: number;
 }
 
 export interface StageFacts {
@@ -96,6 +98,8 @@ export interface StageFailure {
 
 export type StageDecision =
   | { readonly type: 'wait' }
+  /** Only routers that wait for their windows are left. If others of the stage have changed, the bake time comes first. */
+  | { readonly type: 'window'; readonly bakesFirst: boolean }
   /** These routers have failed within the tolerance. The stage is decided again without them. */
   | { readonly type: 'excuse'; readonly routers: readonly string[] }
   | StageFailure

@@ -12,6 +12,7 @@ import type { RouterVerdict } from './command-changes.js';
 import type { JudgedStage } from './next-step.js';
 import type { RouterReport } from './router-state.js';
 import type { StageDecision } from './stage-state.js';
+import { WindowWaits } from './window-waits.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
 const drivenForMs = 10_000;
@@ -24,6 +25,7 @@ export class StageWatch {
   /** Identifies the rollout, its stage and the leadership. */
   readonly key: string;
   readonly startedAtMs: number;
+  readonly windows = new WindowWaits();
   askedAtMs: number;
   /** The record has them only once the stage has passed. */
   excused: readonly ExcusedRouter[] | undefined;
@@ -59,6 +61,11 @@ export class StageWatch {
     return nowMs - this.#progressedAtMs >= promptAfterMs;
   }
 
+  /** The sessions that have ended so far do not count against the stage. */
+  forgive({ ended }: Pick<Progress, 'ended'>): void {
+    for (const session of ended) this.#endedBefore.add(session);
+  }
+
   /** Takes note of a router's report, and returns what the earlier ones add to it. */
   observe(
     { id: router, applied, ended }: Pick<Progress, 'id' | 'applied' | 'ended'>,
@@ -71,7 +78,7 @@ export class StageWatch {
     if (wasUnhealthy && applied?.health?.healthy === true && !this.#recovered.has(id)) {
       // From now on the router is judged like any other, and needs its own bake time.
       this.#recovered.add(id);
-      for (const session of ended) this.#endedBefore.add(session);
+      this.forgive({ ended });
       this.#bakingSinceMs = undefined;
     }
     const sinceMs = this.#rejectingSinceMs.get(id) ?? nowMs;
@@ -120,6 +127,7 @@ export class StageWatch {
     timeoutMs: number,
   ): { readonly leftMs: number; readonly unheard: readonly string[] } {
     this.#waitingSinceMs = undefined;
+    if (this.windows.takeOpening()) [this.#bakingSinceMs, this.#end] = [undefined, undefined];
     this.#bakingSinceMs ??= nowMs;
     const leftMs = Math.max(0, Math.ceil(bakeMs - (nowMs - this.#bakingSinceMs)));
     if (leftMs > 0 || bakeMs === 0) {

@@ -78,6 +78,9 @@ export class StagedRollouts {
       stages: stages.length,
       driven: this.#driverOf(id).isDriven(rollout),
       ...(isPaused(rollout) && { paused: true, passedAt: rollout.passedAt }),
+      ...(rollout.waiting && {
+        waiting: rollout.waiting.slice(0, 1).map((each) => ({ ...each, routers: each.routers.slice(0, 3) })),
+      }),
     };
   }
 
@@ -126,7 +129,18 @@ export class StagedRollouts {
     const [startedBy, startedAt] = [leading.by, this.#clock.now()];
     const rollout = await this.#store.put(
       leading,
-      { ...given, ...begun, ...admitted, onlineAtStart, replaced, startedBy, startedAt, stages, offline: [] },
+      {
+        ...given,
+        ...begun,
+        ...admitted,
+        now: leading.isNow || undefined,
+        onlineAtStart,
+        replaced,
+        startedBy,
+        startedAt,
+        stages,
+        offline: [],
+      },
       plan,
       storedPlan,
     );

@@ -28,6 +28,7 @@ function weighRecoveries(serving: readonly GivenRouter[], facts: StageFacts) {
     ({ state, isHealthy, condition, isIllWithoutChange }) =>
       isHealthy === false &&
       state.type !== 'offline' &&
+      state.type !== 'waiting' &&
       state.type !== 'as before' &&
       !(isIllWithoutChange && (condition.wasUnhealthy || state.type === 'pending')),
   );

@@ -6,7 +6,7 @@ import type { Content } from '../../../messaging/wire/schemas/changes.js';
 import type { Entity, ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { isSettled } from '../../model/divergences.js';
 import { descendsFrom, HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
-import { contentBefore } from '../../model/index.js';
+import { commandIdOf, contentBefore } from '../../model/index.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
 import { lastChangeOf, presentTransition } from '../../model/transition.js';
 
@@ -44,6 +44,8 @@ export interface RouterModelReader {
 export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previousIndex'> {
   readonly requestId: string;
   readonly undoes?: string | undefined;
+  /** Whether its command does not wait for windows. */
+  readonly isNow?: () => boolean;
   /** The entity before the change. Null if it did not exist, and undefined if its earlier state is unknown. */
   readonly before: Content | null | undefined;
 }
@@ -93,7 +95,8 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
           if (row.trimmed !== undefined) return;
           before = row.index;
           const { entity, previousIndex, requestId, undoes } = row;
-          yield { entity, previousIndex, requestId, undoes, before: contentBefore(row) };
+          const isNow = () => store.record('nowCommand', commandIdOf(row)) !== undefined;
+          yield { entity, previousIndex, requestId, undoes, isNow, before: contentBefore(row) };
         }
       }
     },

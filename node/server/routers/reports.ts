@@ -26,6 +26,7 @@ import type { RouterModelReader } from './model-reader.js';
 import type { Presence } from './presence/presence.js';
 import type { Standing } from './presence/router-record.js';
 import type { Progress } from './presence/router-views.js';
+import { WindowWatch } from './window-watch.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;
@@ -59,6 +60,7 @@ export class RouterReports {
   /** The published rejections of each router that has any. A new leader publishes unresolved rejections again. */
   readonly #published = boundedCache<string, readonly Rejection[]>(limits.routersMax);
   readonly #promptedAtMs = new Map<string, number>();
+  readonly #windows = new WindowWatch();
   #rejections = 0;
 
   constructor(options: RouterReportsOptions) {
@@ -79,7 +81,10 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
-  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'requests' | 'census' | 'isPlainOnly' | 'isRefused'> {
+  get presence(): Pick<
+    Presence,
+    'online' | 'mayBeOnline' | 'requests' | 'census' | 'isPlainOnly' | 'isRefused' | 'ignoresWindow'
+  > {
     return this.#options.presence;
   }
 
@@ -101,7 +106,9 @@ export class RouterReports {
     const drifted = all.flatMap(({ id, applied: { drift } }) => (drift ? { router: id, files: [...drift.files] } : []));
     const stalled = this.#options.presence.views.stalled();
     const duplicated = this.#options.presence.duplicates.duplicated(this.#options.now());
+    const offWindow = this.#windows.troubles(this.#options.presence.views, this.#options.model, this.#options.now());
     return {
+      ...(offWindow.length > 0 && { offWindow: summaryOf(offWindow) }),
       ...(missing.length > 0 && { missing: summaryOf(missing) }),
       ...(duplicated.length > 0 && { duplicated: summaryOf(duplicated) }),
       ...(stalled.length > 0 && { stalled: summaryOf(stalled) }),
@@ -142,14 +149,19 @@ export class RouterReports {
     return Object.fromEntries(enabled.take(namedInMetricsMax).map(([id, forMs]) => [id, Math.round(forMs / 1_000)]));
   }
 
-  /** Asks those of the online routers that reject a change, have drifted or are unhealthy agents, and returns their ids. */
+  /** Asks those of the online routers that reject a change, have drifted, wait or are unhealthy agents, and returns their ids. */
   retry(routers: readonly string[]): string[] {
     const asked = [...new Set(routers)].filter((id) => {
       const applied = this.#options.presence.appliedOf(id);
-      return needsRetry(applied) || isUnhealthyAgent(applied);
+      return needsRetry(applied) || isUnhealthyAgent(applied) || applied?.window?.waiting !== undefined;
     });
     for (const router of asked) this.#options.tell(router, { v: protocolVersion, what: 'retry' });
     return asked;
+  }
+
+  /** Ends the wait of a router for its window. */
+  hurry(router: string, types: readonly string[]): void {
+    this.#options.tell(router, { v: protocolVersion, what: 'now', types: [...types] });
   }
 
   answersPrompts(router: string): boolean {

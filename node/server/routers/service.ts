@@ -476,6 +476,7 @@ export class RouterService {
     return {
       isTwin: this.#presence.duplicates.isTwin(hello),
       fleetSize: this.#presence.recentlyOnline,
+      at: Date.now(),
       controller: this.#options.nodeId,
       heartbeatMs: this.#heartbeatMs,
       fullHeartbeats: this.#options.fullHeartbeats,

@@ -59,6 +59,8 @@ const rules: { readonly [Bucket in RecordBucket]: Rule<RecordTypes[Bucket]> } = 
   },
   changedRouters: 'keep',
   policyOverride: 'keep',
+  waitingRouters: 'keep',
+  nowCommand: 'drop',
   rollout: 'drop',
   rolloutPlan: 'drop',
   rolloutLock: 'drop',

@@ -280,7 +280,15 @@ const appliedFilesSchema = z.object({
   /** With `--dry-run`: the refusal that an unfinished rollout would cause now. */
   blockedBy: wireErrorSchema.optional(),
   /** With stages and `--dry-run`, the routers that each stage adds. */
-  stages: z.array(z.object({ routers: z.array(z.string()) })).optional(),
+  stages: z
+    .array(
+      z.object({
+        routers: z.array(z.string()),
+        /** When the stage can begin, in milliseconds since 1970. Present if any stage has to wait for a window. */
+        beginsAt: z.number().optional(),
+      }),
+    )
+    .optional(),
   /** With stages and `--dry-run`, the changes that reach all their routers with the last stage. */
   unstaged: z.array(z.object({ kind: z.string(), id: z.string(), name: z.string() })).optional(),
 });

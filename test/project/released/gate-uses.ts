@@ -278,6 +278,11 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     for (const id of ids) await api.request('rollout.end', { id, as: 'undone' });
     return true;
   },
+  windows: async (scene) => {
+    const spec = { window: '22:00-06:00 UTC' };
+    await scene.api.request('model.create', { kind: 'router', name: 'shop', spec }, { now: true });
+    return (await lastChange(scene))?.now === true;
+  },
   'change-messages': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);
     return (await lastChange(scene))?.message === 'Öffnet';

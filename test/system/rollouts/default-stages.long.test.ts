@@ -185,7 +185,11 @@ test.serial('a paused rollout stays paused if its command is run again', async (
       t.regex((await plain(command + flags)).stderr, /paused after stage 1.*rollout resume/s);
     t.regex((await plain(`${command} --until-stage 1`)).stdout, /is paused/);
     t.deepEqual([...world.ports.values()].sort(), [80, 80, 83]);
-    t.notRegex((await plain(`apply -f ${fleet(84)}`)).stderr, /--stages none/, 'that flag would not help');
+    t.notRegex(
+      (await plain('model update config web --set data.port=84')).stderr,
+      /--stages none/,
+      'that flag would not help',
+    );
     t.like(await plain('rollout resume'), { code: 0 });
     await reset();
   }

@@ -31,9 +31,9 @@ test('a dry run shows its plan while a rollout is paused, and the same files lea
   const line = applyLine({ ...(await stored()), s0: 2, s1: 2 });
   await succeed(`${line} --until-stage 1`);
   const { code, output } = await run(`${all(3)} --dry-run`);
-  t.is(code, 1);
-  t.regex(output, /data\.version 0 -> 3.*rollout-running/s);
-  t.regex((await run(`${line} --dry-run`)).output, /is paused.*rollout resume/s);
+  t.is(code, 0);
+  t.regex(output, /data\.version 0 -> 3.*replaces the rollout/s);
+  t.regex((await run(`${line} --dry-run`)).output, /would stay paused/);
   await succeed('rollout resume');
 });
 

@@ -27,7 +27,10 @@ const tagged = (names: readonly string[]): string =>
 
 test.serial('a dry run, a refused change and an unrelated change abort nothing', async (t) => {
   await pause();
-  t.regex((await quorate(`apply -f ${fleet(82)}`)).stderr, new RegExp(`rollout-running.*${override}`, 's'));
+  t.regex(
+    (await quorate('model update config web --set data.port=82')).stderr,
+    new RegExp(`rollout-running.*${override}`, 's'),
+  );
   t.regex(await succeed(`apply -f ${fleet(82)} --dry-run ${override}`), /first aborts the rollout of config web/);
   t.regex((await quorate(`model update config web --set colour=red ${override}`)).stderr, /invalid-entity/);
   t.regex((await quorate(`model delete config web --yes ${override}`)).stderr, /rollout-running/);
@@ -62,7 +65,7 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   const waiting = ids.find((id) => ports.get(id) !== 99);
   const unwritten = fileOf(`{kind: router, name: ${waiting}, spec: {configs: [web]}}`);
   const shared = fileOf('{kind: config, name: web, spec: {type: web.v1, data: {port: 82}}}');
-  const lines = ['apply', 'diff', 'model update'].flatMap((verb) =>
+  const lines = ['diff', 'model update'].flatMap((verb) =>
     [shared, unwritten].map((file) => `${verb} -f ${file}`),
   );
   const imported = await quorate(`import ${exported} --yes`);
@@ -71,9 +74,12 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   for (const line of lines) {
     const { code, stderr } = await quorate(line);
     t.is(code, 1, line);
-    t.regex(stderr, /unfinished rollout.*abort/s, line);
+    t.regex(stderr, /unfinished rollout/, line);
   }
-  await succeed('rollout abort');
+  await succeed(`apply -f ${shared}`);
+  await succeed(`diff -f ${shared} --routers`);
+  t.false([...ports.values()].includes(99), 'the files replace the paused rollout');
+  await succeed(`apply -f ${fleet(82)}`);
   await succeed(`diff -f ${fleet(82)}`);
 });
 

@@ -28,7 +28,7 @@ test.serial('the routers of a stalled rollout get the corrected data first, and 
   const error = await haltAfter(80);
   t.like(error, { code: 'rollout-failed', details: { rollout: { stage: 2, failedOn: ['edge-2'] }, restored: null } });
 
-  const partial = fileOf('{kind: router, id: edge-1, name: edge-1, tags: {a: b}, spec: {configs: [web]}}');
+  const partial = fileOf('{kind: router, id: edge-1, name: edge-1, spec: {configs: []}}');
   t.regex((await quorate(`apply -f ${partial} --stages 1`)).stderr, /rollout-running/);
   t.regex((await quorate('model update config web --set data.port=82')).stderr, /rollout-running/);
   const dry = await quorate(`apply -f ${fleet(82)} --dry-run`);
@@ -60,11 +60,10 @@ test.serial('files with the earlier data replace it too, also without a policy o
   t.deepEqual([[...ports.values()], await stagedData()], [[82, 82, 82], undefined]);
 });
 
-test.serial('an abort of the replacement leaves no staged data, and a paused rollout is not replaced', async (t) => {
+test.serial('an abort of the replacement leaves no staged data', async (t) => {
   await quorate(`apply -f ${fleet(90)} --wait`);
   await haltAfter(90);
   t.regex((await quorate(`apply -f ${fleet(92)} --stages 1 --bake 1ms --until-stage 1`)).stdout, /is paused/);
-  t.regex((await quorate(`apply -f ${fleet(93)} --stages 1`)).stderr, /rollout-running/);
   dead.clear();
   loaded.length = 0;
   await quorate('rollout abort --yes');

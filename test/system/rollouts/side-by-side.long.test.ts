@@ -5,7 +5,7 @@ import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf } from './policy-fleet.js';
-import { configOf, programs, routerOf, startTeams, type Teams, timeoutMs, typeOf } from './teams-fleet.js';
+import { configOf, programs, routerOf, startTeams, timeoutMs, typeOf } from './teams-fleet.js';
 
 const ids = ['a', 'b', 'c'];
 const types = programs.map(typeOf);
@@ -26,45 +26,20 @@ const assigned = (web: number, dns: number): string =>
     ...ids.map((id) => routerOf(id, `web${web}, dns${dns}`)),
   );
 
-async function start(
-  t: ExecutionContext,
-  file = fleet(1, 1),
-  options: Parameters<typeof startTeams>[1] = {},
-  routers = ids,
-) {
-  const world = await startTeams(routers, options);
-  t.teardown(() => world.end());
-  const ok = async (line: string) => {
-    const result = await world.quorate(line);
-    t.is(result.code, 0, `${line}\n${result.stdout}${result.stderr}`);
-    return result.stdout + result.stderr;
-  };
-  const refused = async (line: string, expected: RegExp) => {
-    const { code, stdout, stderr } = await world.quorate(line);
-    t.not(code, 0, `${line}\n${stdout}`);
-    t.regex(stderr.replaceAll(/\s+/g, ' '), expected);
-  };
-  await ok(`apply -f ${file} --stages none --applyset all`);
-  return Object.assign(world, {
-    ok,
-    refused,
-    apply: (path: string, flags = '') => ok(`apply -f ${path} --applyset all ${flags}`),
-  });
-}
-const state = (world: Teams): string => programs.map(world.runs).join(' | ');
+const start = (t: ExecutionContext, file = fleet(1, 1), options = {}) => startTeams(t, file, options);
 
 test.serial('a commit on top of a paused one ships only its own change, and the pause stays', async (t) => {
   const world = await start(t);
   await world.apply(fleet(2, 1), '--until-stage 1');
   t.regex(await world.apply(fleet(2, 2), '--dry-run'), /left to the rollout of config web.*paused/s);
   await world.apply(fleet(2, 2));
-  t.is(state(world), '2 1 1 | 2 2 2');
+  t.is(world.state(), '2 1 1 | 2 2 2');
   await world.refused(`apply -f ${fleet(2, 2)} --applyset all`, /paused after stage 1/);
   t.regex(await world.apply(fleet(2, 2), '--dry-run'), /would stay paused/);
   await world.apply(fleet(2, 3), world.override);
-  t.is(state(world), '2 1 1 | 3 3 3');
+  t.is(world.state(), '2 1 1 | 3 3 3');
   await world.ok('rollout resume');
-  t.is(state(world), '2 2 2 | 3 3 3');
+  t.is(world.state(), '2 2 2 | 3 3 3');
   await world.ok(`diff -f ${fleet(2, 3)} --applyset all --routers`);
 });
 
@@ -80,7 +55,7 @@ test.serial(
     t.is(dry.code, 0, dry.stderr);
     t.like(JSON.parse(dry.stdout), { blockedBy: { code: 'rollout-running' }, stages: [{ routers: ['a'] }] });
     await world.apply(fleet(4, 2), '--only dns.v1');
-    t.is(state(world), '3 1 1 | 2 2 2');
+    t.is(world.state(), '3 1 1 | 2 2 2');
   },
 );
 
@@ -89,7 +64,7 @@ test.serial('an override aborts only a rollout that it contradicts, and does not
   await world.apply(fleet(2, 2), '--until-stage 1');
   t.regex(await world.apply(fleet(2, 3), world.override), /aborted.*not written/s);
   await world.awaitRuns('web', '1 1 1');
-  t.is(state(world), '1 1 1 | 3 3 3');
+  t.is(world.state(), '1 1 1 | 3 3 3');
   t.false(world.loads.includes('b web 2'));
 });
 
@@ -97,7 +72,7 @@ test.serial('the commands need a name if there are several rollouts, and a new l
   const world = await start(t, fleet(1, 1), { controllers: 3 });
   await world.apply(fleet(2, 1), '--until-stage 1');
   await world.apply(fleet(2, 2), '--until-stage 1');
-  t.is(state(world), '2 1 1 | 1 2 1', 'the second prefers another canary');
+  t.is(world.state(), '2 1 1 | 1 2 1', 'the second prefers another canary');
   const { rollout, rollouts, node } = await world.api.request('status.get', {}, { node: 'leader' });
   t.deepEqual([rollout?.name, rollouts?.map(({ name }) => name)], ['web', ['web', 'dns']]);
   t.regex(await world.ok('rollout status'), /Name: web.*resume web.*Name: dns.*resume dns/s);
@@ -109,7 +84,7 @@ test.serial('the commands need a name if there are several rollouts, and a new l
   await eventually(async () => (await world.rollouts()).length === 2, { what: 'the next leader', timeoutMs });
   await world.ok('rollout abort web');
   await world.ok('rollout resume');
-  t.is(state(world), '1 1 1 | 2 2 2');
+  t.is(world.state(), '1 1 1 | 2 2 2');
 });
 
 test.serial('a rollout that moves is followed, and keeps its own pause', async (t) => {
@@ -140,7 +115,7 @@ test.serial(
         `${flags} ${isOnly ? '--only web.v1' : ''}`,
       );
       await world.apply(assigned(next, next), flags);
-      t.is(state(world), `${next} ${held.web} ${held.web} | ${next} ${held.dns} ${held.dns}`);
+      t.is(world.state(), `${next} ${held.web} ${held.web} | ${next} ${held.dns} ${held.dns}`);
       for (const program of isWebFirst ? programs : programs.toReversed()) {
         await world.ok(`rollout ${endings[program]} ${program}${next} --yes`);
         if (endings[program] !== 'abort') held[program] = next;
@@ -155,11 +130,11 @@ test.serial('a write without stages may change a reference of another type, but 
   const world = await start(t, assigned(0, 0));
   await world.apply(assigned(1, 0), '--until-stage 1');
   await world.apply(assigned(1, 1), '--stages none');
-  t.is(state(world), '1 0 0 | 1 1 1');
+  t.is(world.state(), '1 0 0 | 1 1 1');
   await world.refused('model update router b --set configs=[dns1]', /rollout-running/);
   await world.refused('model update router b --tag x=y', /rollout-running/);
   await world.ok('rollout resume');
-  t.is(state(world), '1 1 1 | 1 1 1');
+  t.is(world.state(), '1 1 1 | 1 1 1');
 });
 
 test.serial('the leader refuses a shared program, a reference to a new config, and a ninth rollout', async (t) => {
@@ -198,7 +173,7 @@ test.serial(
     await world.awaitRuns('dns', '2 1 1');
     await world.refused(`apply -f ${fleet('sick', 2)} --applyset all --stages @a`, /stopped and undone/);
     await world.ok('rollout status --watch');
-    t.is(state(world), '1 1 1 | 2 2 2');
+    t.is(world.state(), '1 1 1 | 2 2 2');
 
     // The program stays ill after the undo.
     await world.apply(fleet(2, 2), '--stages @a --until-stage 1');
@@ -212,7 +187,7 @@ test.serial(
     t.is(world.runs('dns'), '3 2 2');
     world.isHealthy = () => true;
     await world.ok('rollout resume');
-    t.is(state(world), '1 1 1 | 3 3 3');
+    t.is(world.state(), '1 1 1 | 3 3 3');
   },
 );
 
@@ -237,7 +212,7 @@ test.serial('under a policy, each first stage has its own allowance, and spread 
       configOf('dns', `${dns}`),
       ...routers.map((id) => routerOf(id, 'web, dns', '', `site: ${id < 'c' ? 'x' : 'y'}`)),
     );
-  const world = await start(t, pairs(1, 1), {}, routers);
+  const world = await start(t, pairs(1, 1), { ids: routers });
   await world.ok('rollout policy set --stages 1,50%,100% --bake 200ms --spread site');
   await world.apply(pairs(2, 1), '--detach --bake 1h');
   await world.awaitRuns('web', '2 1 1 1');
@@ -266,7 +241,7 @@ test.serial('--only leaves the invalid commit of another team alone, and prunes 
   t.is((await world.quorate(`diff -f ${broken} --applyset all --prune --only dns.v1`)).code, 1);
   t.regex(await world.apply(broken, '--prune --yes --only dns.v1'), /creates no routers.*new/s);
   await world.ok(`diff -f ${broken} --applyset all --prune --only dns.v1 --routers`);
-  t.is(state(world), '1 1 1 | 2 2 2');
+  t.is(world.state(), '1 1 1 | 2 2 2');
   const list = async (kind: string) => (await world.api.request('model.list', { kind })).entities;
   t.deepEqual(
     (await list('config')).map(({ id }) => id),

@@ -1,4 +1,5 @@
 /** Real controllers, and router clients that each run two programs: `web` and `dns`. */
+import type { ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { productDefaults, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
@@ -17,7 +18,11 @@ export const configOf = (name: string, text: string): string =>
 export const routerOf = (id: string, configs: string, more = '', tags = ''): string =>
   `{kind: router, id: ${id}, name: ${id}, tags: {${tags}}, spec: {configs: [${configs}], ${more}}}`;
 
-export async function startTeams(ids: readonly string[], { controllers = 1, probationMs = 0 } = {}) {
+export async function startTeams(
+  t: ExecutionContext,
+  file: string,
+  { ids = ['a', 'b', 'c'], controllers = 1, probationMs = 0 } = {},
+) {
   const cluster = await startCluster({ controllers });
   const plain = quorateOn(cluster, { timeoutMs, env: productDefaults });
   const config = fileOf('rollout: {bake: 100ms}');
@@ -65,12 +70,23 @@ export async function startTeams(ids: readonly string[], { controllers = 1, prob
         });
       await router.whenLive(timeoutMs);
     },
-    async end() {
-      await Promise.all(clients.values().map((router) => router.close()));
-      await cluster.end();
-    },
   };
+  t.teardown(async () => {
+    await Promise.all(clients.values().map((router) => router.close()));
+    await cluster.end();
+  });
   for (const id of ids) await world.start(id);
-  return world;
+  const ok = async (line: string) => {
+    const result = await world.quorate(line);
+    t.is(result.code, 0, `${line}\n${result.stdout}${result.stderr}`);
+    return (result.stdout + result.stderr).replaceAll(/\s+/g, ' ');
+  };
+  const refused = async (line: string, expected: RegExp) => {
+    const { code, stdout, stderr } = await world.quorate(line);
+    t.not(code, 0, `${line}\n${stdout}`);
+    t.regex((stdout + stderr).replaceAll(/\s+/g, ' '), expected);
+  };
+  const apply = (path: string, flags = '') => ok(`apply -f ${path} --applyset all ${flags}`);
+  await apply(file, '--stages none');
+  return Object.assign(world, { ok, refused, apply, state: () => programs.map(world.runs).join(' | ') });
 }
-export type Teams = Awaited<ReturnType<typeof startTeams>>;

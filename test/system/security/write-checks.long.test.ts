@@ -168,20 +168,34 @@ const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
 /**
  * Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For
  * `large-data`, see smallest-payload.long.test.ts, for `baseline`, earlier-release.long.test.ts, and for
- * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts, and
- * `plain-readers` in plain-readers.long.test.ts.
+ * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts,
+ * `plain-readers` in plain-readers.long.test.ts, and `windows` in windows.long.test.ts.
  */
 const table: Readonly<
   Record<
     Exclude<
       keyof typeof writeChecks,
-      'replacement' | 'rejected-files' | 'large-data' | 'baseline' | 'enabled-routers' | 'hand-edits' | 'plain-readers'
+      | 'replacement'
+      | 'rejected-files'
+      | 'large-data'
+      | 'baseline'
+      | 'enabled-routers'
+      | 'hand-edits'
+      | 'plain-readers'
+      | 'windows'
     >,
     readonly Row[]
   >
 > = {
   'pending-rollout': [
-    { kind: 'service', before: lab, after: lab, arrange: locked, at: /apply/, says: /still changing/ },
+    {
+      kind: 'service',
+      before: lab,
+      after: lab,
+      arrange: locked,
+      at: /apply/,
+      says: /is part of the unfinished rollout/,
+    },
   ],
   delivery: [
     { kind: 'service', before: plain, after: lab, arrange: locked, says: /is part of \w+ unfinished rollout/ },

@@ -10,7 +10,7 @@ import {
 } from '../../../rollout/flows/control.js';
 import { continueRollout, judgeRollout, printCompleted } from '../../../rollout/flows/follow.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
-import { driveSettings, waitSettings } from '../../flags/rollout.js';
+import { driveSettings, nowSetting, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineGroup, defineSessionCommand } from '../../framework/command.js';
 
 const group = defineGroup({
@@ -47,7 +47,13 @@ const resumeCommand = defineSessionCommand({
   description:
     'The plan is in the model, so the files are not needed. The bake time of the current stage starts again, unless that stage has passed.',
   changes: always,
-  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
+  settings: {
+    waitTimeoutMs: waitSettings.waitTimeoutMs,
+    ...driveSettings,
+    now: nowSetting,
+    ...clientSettings,
+    yes: yesSetting,
+  },
   examples: { 'Continue, stage by stage': 'quorate rollout resume' },
   async run(context, given, { client }) {
     const ended = await continueRollout(context, client, await unfinished(client, given.name), {
@@ -82,7 +88,7 @@ const abortCommand = defineSessionCommand({
   args,
   summary: 'Stop a rollout, and undo all that it has written',
   changes: always,
-  settings: { ...clientSettings, yes: yesSetting },
+  settings: { now: nowSetting, ...clientSettings, yes: yesSetting },
   examples: { 'Return the routers of the stages to the previous state': 'quorate rollout abort' },
   run: (context, { name }, { client }) => abortAndFollow(context, client, name),
 });

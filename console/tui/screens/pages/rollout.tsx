@@ -103,8 +103,16 @@ export function RolloutScreen({ pane, rollout, all, what, routers, ended, isUndo
 }
 
 function listedSpans(rollout: RolloutSummary, isShown: boolean, nextKey: string | null | undefined): Spans {
-  const { title, startedBy, stage, stages, undoing, driven, paused } = rollout;
-  const how = undoing ? 'being undone' : paused ? 'paused' : driven ? 'running' : 'standing still';
+  const { title, startedBy, stage, stages, undoing, driven, paused, waiting } = rollout;
+  const how = undoing
+    ? 'being undone'
+    : paused
+      ? 'paused'
+      : waiting
+        ? 'waiting for a window'
+        : driven
+          ? 'running'
+          : 'standing still';
   return [
     { text: ` ${isShown ? '▶' : ' '} ${title}`, ...(isShown && { tone: 'strong' }) },
     { text: `  ${how}`, tone: undoing || !driven ? 'warn' : 'info' },
@@ -169,6 +177,7 @@ const fills: readonly (readonly [RolloutState, string])[] = [
   ['rejected', '▒'],
   ['lost', '×'],
   ['pending', '░'],
+  ['waiting', ':'],
   ['disabled', '/'],
   ['offline', '·'],
 ];
@@ -201,6 +210,6 @@ function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean)
 }
 
 function countsOf({ counts }: ReportSummary): Readonly<Record<RolloutState, number>> {
-  const { superseded = 0, lost = 0, disabled = 0 } = counts;
-  return { ...counts, superseded, lost, disabled, offline: counts.offline - disabled, waiting: 0, 'as before': 0 };
+  const { superseded = 0, lost = 0, disabled = 0, waiting = 0 } = counts;
+  return { ...counts, superseded, lost, disabled, offline: counts.offline - disabled, waiting, 'as before': 0 };
 }

@@ -201,6 +201,8 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
   const rollout = outcome.value;
   const what = `The rollout of ${rollout.title}`;
   if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
+  if (rollout.state === 'running')
+    return flash(state, 'info', `${what} continues on the leader when the next window opens.`);
   // The Rollout screen shows the cause too.
   const hint = keptIn === undefined ? causeText(rollout) : `Your edit is kept in ${keptIn}. ${causeText(rollout)}`;
   return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, hint);

@@ -1,4 +1,5 @@
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import { openingText } from '../../../../messaging/wire/kinds/window.js';
 import type { ReportSummary, RouterHealth } from '../../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { isReturning, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
@@ -31,7 +32,6 @@ export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
   disabled: 'info',
   superseded: 'info',
   lost: 'bad',
-  waiting: 'info',
   'as before': 'info',
 };
 
@@ -149,6 +149,8 @@ function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   if (!hasReached(position, rollout.position)) return row('pending', 'has not received this change yet');
   if (applied === undefined) return row('received', 'does not report what it applies');
   if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
+  const wait = applied.window?.waiting?.find((each) => !hasReached(each.position, rollout.position));
+  if (wait && rollout.counts.waiting) return row('waiting', `for its window, until ${openingText(wait.until)}`);
   // The leader names only the first rejecting routers, and its answer may be older than this router's report.
   const isCut = rollout.counts.rejected > rollout.rejections.length;
   const own = applied.rejected.find(

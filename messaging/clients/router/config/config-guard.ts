@@ -1,5 +1,7 @@
 /** Makes the calls that the reducer of a config handler asks for, and saves its record before each of them. */
+
 import { isDeepStrictEqual } from 'node:util';
+import { isSameContent } from '../../../contents/compare.js';
 import type { Position } from '../../../wire/position.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import type { UndoAnswer } from '../../../wire/schemas/router.js';
@@ -8,11 +10,14 @@ import { routerLimits as limits } from '../limits.js';
 import { type ApplyReason, defaultTimes, type HandlerCalls } from './config-handler.js';
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
+import { dataOfType } from './data-by-type.js';
 import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
 import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, withRecord } from './guard-state.js';
 import { runsOriginals } from './originals.js';
 import { dataKeyOf, isVariant, revisionOf } from './variants.js';
+import type { WindowKeeper } from './window-keeper.js';
+import { keepsDataBack } from './window-rule.js';
 import { relapseOf } from './withdrawn.js';
 
 export interface ConfigGuardOptions {
@@ -26,7 +31,8 @@ export interface ConfigGuardOptions {
   /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
   /** Whether an undo brought the data that the model had at this position. Undefined if nobody says. */
-  readonly askAboutUndo: (position: Position) => Promise<UndoAnswer | undefined>;
+  readonly askAboutUndo: (position: Position, types?: readonly string[]) => Promise<UndoAnswer | undefined>;
+  readonly window?: Pick<WindowKeeper, 'opensAt'>;
   /** Called after each look at the files, with the drift before it and after it. */
   readonly onDrift?: (known: readonly string[], found: readonly string[]) => void;
   readonly settle: (key: string, outcome: Outcome) => void;
@@ -51,6 +57,8 @@ export class ConfigGuard {
   #watchedUntilMs = 0;
   /** The keys that the handler was last told to keep ready; undefined if it has applied something since. */
   #ready: readonly string[] | undefined;
+  /** The question whether the data that waits for the window has `--now`. */
+  #urgency: { readonly wanted: unknown; isAnswered: boolean; retryAtMs: number } | undefined;
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
@@ -115,9 +123,9 @@ export class ConfigGuard {
   }
 
   /** Sets the data that the model asks for. */
-  want(content: Content, position: Position, router: Demand['router'], isStaged = false): void {
+  want(content: Content, position: Position, router: Demand['router'], isStaged = false, isFirst = false): void {
     if (!isStaged) this.#stable = [...new Set([...this.#stable, content.key])].slice(-stableKeysMax);
-    this.#enter(want(this.#state, { content, position, router, isStaged }, this.#context()));
+    this.#enter(want(this.#state, { content, position, router, isStaged, isFirst }, this.#context()));
   }
 
   /** Call this when another program has got new data. Health is then checked soon, and at least at the default interval. */
@@ -126,6 +134,37 @@ export class ConfigGuard {
     const { checkAtMs } = this.#state;
     this.#watchedUntilMs = Math.max(this.#watchedUntilMs, nowMs + durationMs);
     if (checkAtMs < Infinity) this.#enter({ ...this.#state, checkAtMs: Math.min(checkAtMs, nowMs) });
+  }
+
+  /** The data that waits for the window, once a controller has said that it must. */
+  get waiting(): Content | undefined {
+    const isAnswered = this.#urgency?.isAnswered === true && this.#urgency.wanted === this.#state.record.wanted;
+    return (isAnswered && keepsDataBack(this.#state, this.#context()) && this.#state.wanted) || undefined;
+  }
+
+  /** Lets the wanted data pass a closed window. */
+  hurry(): void {
+    this.#enter(withRecord(this.#state, { isUrgent: true }));
+  }
+
+  /** Does not hold up the handlers' loop, because no controller may answer for a long time. */
+  async #askAboutUrgency(): Promise<void> {
+    const { clock, calls, askAboutUndo, onChange } = this.#options;
+    const { record, running, wanted } = this.#state;
+    if (record.wanted === null || !keepsDataBack(this.#state, this.#context())) return;
+    if (this.#urgency?.wanted === record.wanted && clock.now() < this.#urgency.retryAtMs) return;
+    const urgency = { wanted: record.wanted, isAnswered: false, retryAtMs: Infinity };
+    this.#urgency = urgency;
+    const { renderedTypes: all } = calls.traits;
+    const types = all.filter(
+      (type) => !isSameContent(dataOfType(all, running?.data, type), dataOfType(all, wanted?.data, type)),
+    );
+    const answer = await askAboutUndo(record.wanted.position, types.length > 0 ? types : undefined);
+    if (calls.isStopped || this.#state.record.wanted !== urgency.wanted) return;
+    urgency.isAnswered = answer?.automatic !== undefined;
+    if (!urgency.isAnswered) urgency.retryAtMs = clock.now() + limits.urgencyRetryMs;
+    if (answer?.now) this.hurry();
+    onChange();
   }
 
   /** Tries rejected data again, at an operator's request. */
@@ -147,17 +186,20 @@ export class ConfigGuard {
     const [state, ...verdicts] = plan(this.#state, this.#context());
     this.#enter(state);
     for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
+    this.#askAboutUrgency().catch(() => {});
     const task = nextTask(this.#state, this.#context());
     return task && { atMs: task.atMs, run: () => this.#run(task) };
   }
 
   #context(): GuardContext {
-    const { clock, calls, store } = this.#options;
+    const { clock, calls, store, window } = this.#options;
     const { traits } = calls;
     const nowMs = clock.now();
     const intervalMaxMs = nowMs < this.#watchedUntilMs ? defaultTimes.healthIntervalMs : Infinity;
     const times = { ...traits.times, healthIntervalMs: Math.min(traits.times.healthIntervalMs, intervalMaxMs) };
-    return { ...traits, times, nowMs, random: this.#random, isDisabled: store.disabled };
+    const [wallMs, opensAt] = [clock.wallMs(), window?.opensAt()];
+    const opensInMs = opensAt === undefined ? 0 : (opensAt ?? Infinity) - wallMs;
+    return { ...traits, times, nowMs, wallMs, opensInMs, random: this.#random, isDisabled: store.disabled };
   }
 
   #enter(state: GuardState): void {

@@ -4,6 +4,7 @@
  */
 
 import { QuorateError, validate } from '../../../wire/errors.js';
+import { openingText } from '../../../wire/kinds/window.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
 import { type Applied, configTypesReportedMax, driftReportedMax } from '../../../wire/schemas/rollout.js';
@@ -22,10 +23,12 @@ import { ConfigVersions } from './config-versions.js';
 import { hashesByType } from './data-by-type.js';
 import type { ConfigTypes } from './effective-config.js';
 import { concernsConfigsOf } from './effective-config.js';
+import { noConfig } from './guard-state.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
 import { healthOfRules, namingRule } from './rule-health.js';
 import { RuleNotices } from './rule-notices.js';
+import { WindowKeeper } from './window-keeper.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
@@ -52,20 +55,28 @@ interface Handled {
   readonly notices: RuleNotices | undefined;
   /** Absent until the file has been read. */
   guard?: ConfigGuard;
+  /** The key of its data from the time when the router had never applied a config; null once other data has come. */
+  firstKey?: string | null;
+  /** The key of the data whose wait was logged last. */
+  loggedKey?: string | undefined;
 }
 
 export class ConfigRunner {
+  readonly window: WindowKeeper;
   readonly #options: ConfigRunnerOptions;
   readonly #store: ConfigStore;
   readonly #handled = new Map<ConfigTypes, Handled>();
   #loading: Promise<void> | null = null;
   #cancelWait = (): void => {};
   #isRunning = false;
+  #wasNewAtStart: boolean | undefined;
+  #waits = '';
   readonly #retries = { asked: 0, done: 0 };
 
   constructor(options: ConfigRunnerOptions) {
     this.#options = options;
     this.#store = new ConfigStore(options);
+    this.window = new WindowKeeper(options);
   }
 
   /** Returns a function that removes the handler. */
@@ -112,19 +123,42 @@ export class ConfigRunner {
     return [...this.#handled].map(([types, { guard }]) => guard && [this.#store.recordOf(types), guard.contents]);
   }
 
+  /** A retry does not wait for the window. It concerns the programs in trouble, or else all that wait. */
   retry(): void {
-    for (const { guard } of this.#handled.values()) guard?.retry();
+    const all = [...this.#handled.values()];
+    const troubled = all.filter(
+      ({ guard, calls, versions }) =>
+        versions.report().rejectedCount > 0 ||
+        guard?.drift.length ||
+        (calls.rendering && guard?.health?.healthy === false),
+    );
+    for (const { guard } of troubled.length > 0 ? troubled : all.filter((each) => each.guard?.waiting)) guard?.hurry();
+    for (const { guard } of all) guard?.retry();
     this.#retries.asked += 1;
+    this.#wake();
+  }
+
+  /** Ends the wait of the handlers of these types. */
+  hurry(types: readonly string[]): void {
+    for (const [own, { guard }] of this.#handled)
+      if (guard?.waiting && [own].flat().some((type) => types.includes(type))) guard.hurry();
     this.#wake();
   }
 
   /** Undefined if there is no handler. */
   report(): Applied | undefined {
     const all = [...this.#handled];
+    const waiting = all.flatMap(([types, { guard, versions }]) => {
+      const content = guard?.waiting;
+      const reached = content && versions.openUntil(content);
+      return reached ? { types, reached, position: versions.report().position } : [];
+    });
+    const waitOf = (types: ConfigTypes) => waiting.find((each) => each.types === types);
     const merged = mergeReports(
-      all.map(([types, { versions }]) =>
-        all.length > 1 ? namingRule(versions.report(), [types].flat()) : versions.report(),
-      ),
+      all.map(([types, { versions }]) => {
+        const report = all.length > 1 ? namingRule(versions.report(), [types].flat()) : versions.report();
+        return { ...report, position: waitOf(types)?.reached ?? report.position };
+      }),
     );
     if (merged === undefined) return undefined;
     const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
@@ -134,7 +168,9 @@ export class ConfigRunner {
     const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     const runs = all.flatMap(([types, { guard, versions }]) =>
-      versions.report().rejectedCount > 0 ? hashesByType(types, guard?.ran ?? null) : [],
+      versions.report().rejectedCount > 0 || waitOf(types)
+        ? hashesByType(types, guard?.ran ?? (waitOf(types) ? noConfig : null))
+        : [],
     );
     const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
     const isAgent = all.some(([, { calls }]) => calls.rendering);
@@ -152,6 +188,16 @@ export class ConfigRunner {
       ...merged,
       ...checked,
       configTypes: [...this.#handled.keys()].flat(),
+      window: {
+        ...this.window.report(),
+        ...(waiting.length > 0 && {
+          waiting: waiting.map(({ types, position }) => ({
+            types: [types].flat(),
+            position,
+            until: this.window.opensAt() ?? null,
+          })),
+        }),
+      },
       // Any other program may read further configs with `config()`.
       ...(isAgent && { ignoresOtherTypes: true, uncheckedTypes }),
       ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
@@ -182,6 +228,7 @@ export class ConfigRunner {
   #begin(type: ConfigTypes, handled: Handled): void {
     const { calls, versions } = handled;
     if (calls.isStopped) return;
+    this.#wasNewAtStart ??= this.#store.hasNeverRun;
     const { clock, probe, saveModel, isTooOld, onProgress } = this.#options;
     handled.guard = new ConfigGuard({
       record: this.#store.recordOf(type),
@@ -191,7 +238,8 @@ export class ConfigRunner {
       clock,
       needsModel: isTooOld,
       probe,
-      askAboutUndo: (position) => this.#options.askAboutUndo({ types: [type].flat(), position }),
+      askAboutUndo: (position, types = [type].flat()) => this.#options.askAboutUndo({ types: [...types], position }),
+      window: this.window,
       onDrift: (known, found) => handled.notices?.noteDrift(known, found),
       settle: (key, outcome) => versions.settle(key, outcome),
       onChange: () => {
@@ -206,7 +254,8 @@ export class ConfigRunner {
     const { model, router, held, isRefused } = this.#options;
     const phase = this.#options.phase();
     const state = held.state ?? standingIn(model, router);
-    for (const [type, { guard, versions }] of this.#handled) {
+    for (const [type, handled] of this.#handled) {
+      const { guard, versions } = handled;
       if (guard === undefined) continue;
       // A router that was away when it was disabled learns that only from the refusal of its hello.
       this.#store.disabled = isRefused() ?? this.#store.disabled;
@@ -217,8 +266,12 @@ export class ConfigRunner {
       // may be older than the data that was being tried.
       const seen = record.wanted?.position;
       if (phase === 'syncing' || (phase !== 'live' && seen !== undefined && isBefore(position, seen))) continue;
+      // The files of one program may arrive after another has applied its first config.
+      if (this.#store.hasNeverRun || (this.#wasNewAtStart && handled.firstKey === undefined))
+        handled.firstKey = content.key;
+      else if (handled.firstKey !== content.key) handled.firstKey = null;
       if (!this.#options.contents.has(content.data)) continue;
-      guard.want(content, position, state, versions.isStaged);
+      guard.want(content, position, state, versions.isStaged, handled.firstKey !== null);
       if (state === 'disabled') this.#store.disabled = true;
     }
     this.#wake();
@@ -229,6 +282,26 @@ export class ConfigRunner {
     this.#isRunning = true;
     // A handler must not run while the client is in the middle of updating the model.
     queueMicrotask(() => void this.#run());
+  }
+
+  /** Logs new waits, and reports if anything about them has changed. */
+  #noteWaits(): void {
+    const { log, onProgress } = this.#options;
+    const waits = [...this.#handled].map(([types, handled]) => {
+      const content = handled.guard?.waiting;
+      const code = 'router.change.waiting' satisfies RouterLogCodeName;
+      if (content && content.key !== handled.loggedKey)
+        log('info', 'a change waits for the window', {
+          code,
+          type: [types].flat()[0],
+          until: openingText(this.window.opensAt() ?? null),
+        });
+      handled.loggedKey = content?.key;
+      return content && [handled.versions.openUntil(content)?.index, this.window.opensAt()];
+    });
+    const text = waits.some(Boolean) ? JSON.stringify(waits) : '';
+    if (text !== this.#waits) onProgress();
+    this.#waits = text;
   }
 
   /** Gives each type one step in turn, until no work is due. */
@@ -257,6 +330,7 @@ export class ConfigRunner {
     } while (nextAtMs <= clock.now());
     this.#isRunning = false;
     for (const { guard, notices } of this.#handled.values()) notices?.noteStanding(guard?.standing);
+    this.#noteWaits();
     if (this.#retries.done < this.#retries.asked) {
       this.#retries.done = this.#retries.asked;
       this.#options.onProgress();

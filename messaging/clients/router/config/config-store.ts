@@ -57,6 +57,10 @@ const recordSchema = z.object({
   triedWhileHealthy: z.array(z.string()).optional(),
   /** The key of the data that the model asked for last, and the model's position at that time. */
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),
+  /** Set if that data does not wait for the window: see window-rule.ts. */
+  isUrgent: z.boolean().optional(),
+  /** When the last change was made, in milliseconds since 1970, and the keys of the data before it. */
+  changed: z.object({ at: z.number(), from: z.array(z.string()) }).optional(),
   /** The keys of recently rejected data, each with the data that the router ran instead. */
   fallbacks: z.array(z.object({ rejected: z.string(), ran: contentSchema })).optional(),
   /** The data that worked before the newest change, until that has passed its probation: see withdrawn.ts. */
@@ -120,6 +124,10 @@ export class ConfigStore {
       if (record.suspect?.isApplying === wasApplying) record.deaths.push(record.suspect.key);
       record.suspect = null;
     }
+  }
+
+  get hasNeverRun(): boolean {
+    return this.#records.every(({ hasRun, good, latest }) => !hasRun && good?.data == null && latest?.data == null);
   }
 
   /** The caller changes the record in place, and then calls {@link save}. */

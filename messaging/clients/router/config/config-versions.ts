@@ -2,6 +2,7 @@
  * Follows the router's configs of one handler through the model, and turns verdicts on data into verdicts on versions of
  * entities. A verdict belongs to the configs that have changed, or to the router's own entity if it has only lost one.
  */
+
 import { isSameContent } from '../../../contents/compare.js';
 import { nextOfConfig } from '../../../wire/kinds/config.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
@@ -23,7 +24,7 @@ import {
 } from './effective-config.js';
 import type { HeldConfigs } from './held-configs.js';
 import { type Hold, isInForce } from './holds.js';
-import { hasSameData } from './variants.js';
+import { dataKeyOf, hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
 export type Outcome = Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified'> | null;
@@ -136,6 +137,11 @@ export class ConfigVersions {
   releaseHolds({ good }: Pick<ConfigRecord, 'good'>): void {
     const { content } = this.#open.at(-1) ?? this.#settled?.version ?? {};
     if (content && hasSameData(good, content)) this.#options.held.release([this.#options.types].flat());
+  }
+
+  /** The last position at which the model had this data, if that has no verdict yet. */
+  openUntil({ key }: Content): Position | undefined {
+    return this.#open.findLast(({ content }) => content.key === dataKeyOf(key))?.until;
   }
 
   report(): Applied {

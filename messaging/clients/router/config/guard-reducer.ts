@@ -47,6 +47,7 @@ import {
 } from './guard-state.js';
 import { withOriginalsHealth } from './originals.js';
 import { dataKeyOf, distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
+import { isPromptUndo, mustWait, withChangeNoted } from './window-rule.js';
 import { type Relapse, relapseOf } from './withdrawn.js';
 
 /** Work that takes the guard out of the phase `idle`. */
@@ -86,9 +87,15 @@ export function nextTask(state: GuardState, context: GuardContext): Task | undef
     tasks.push({ begin: (now) => ({ ...now, phase: { name: 'awaiting-start', base } }), atMs: lookAtMs });
   if (base !== null && base.key !== state.running?.key) tasks.push({ begin: beginRestore, atMs: state.restore.atMs });
   if (context.renders && mayRefresh(state)) tasks.push({ begin: beginRefresh, atMs: 0 });
-  for (const content of context.isDisabled ? [] : [state.resumed, state.wanted])
-    if (content !== null && content.key !== base?.key)
-      tasks.push({ begin: (now) => beginCheck(now, content), atMs: state.rejected.get(content.key)?.atMs ?? 0 });
+  // The wall clock may be set while the router waits.
+  const opensAtMs = mustWait(state, context)
+    ? context.nowMs + Math.min(context.opensInMs ?? 0, limits.windowLookMs)
+    : 0;
+  for (const content of context.isDisabled ? [] : [state.resumed, state.wanted]) {
+    if (content === null || content.key === base?.key) continue;
+    const atMs = Math.max(state.rejected.get(content.key)?.atMs ?? 0, content === state.resumed ? 0 : opensAtMs);
+    tasks.push({ begin: (now) => beginCheck(now, content), atMs });
+  }
   if (state.running !== null) tasks.push({ begin: (now) => beginCheck(now, null), atMs: state.checkAtMs });
   return tasks.find(({ atMs }) => atMs <= context.nowMs) ?? tasks.sort((one, other) => one.atMs - other.atMs)[0];
 }
@@ -101,7 +108,7 @@ function mayRefresh({ isRefreshDue, running, wanted, record }: GuardState): bool
 
 export function want(
   given: GuardState,
-  { content, position, router, isStaged }: Demand,
+  { content, position, router, isStaged, isFirst }: Demand,
   context: GuardContext,
 ): GuardState {
   // A disabled router keeps its records, and continues with them when it is enabled again.
@@ -109,8 +116,11 @@ export function want(
     return { ...given, wanted: content, demand: given.demand === 'deleted' ? 'stable' : given.demand };
   const { key } = content;
   let state = given;
-  if (state.record.wanted?.key !== key)
-    state = withoutFailures(withRecord(fallbacksAfterChange(state, content, isStaged), { wanted: { key, position } }));
+  if (state.record.wanted?.key !== key) {
+    const isUrgent = isFirst || isPromptUndo(state, content, context) || undefined;
+    const noted = { wanted: { key, position }, isUrgent };
+    state = withoutFailures(withRecord(fallbacksAfterChange(state, content, isStaged), noted));
+  }
   // Hand-written files are better than a first config that fails before it has become the last good data.
   const isFailedTakeover = context.hasOriginals && state.record.good?.data === null && state.health?.healthy === false;
   const isKept =
@@ -120,7 +130,8 @@ export function want(
   const hasFailed = [...rejected.keys()].some((each) => dataKeyOf(each) === key);
   const isUndone = resumed !== null && hasSameData(record.good, content) && !hasSameData(resumed, content);
   const withdrawn = resumed === null || resumed.key === record.unverified ? undefined : resumed;
-  if (isUndone && !isKept && !hasFailed) state = { ...withRecord(state, { withdrawn }), resumed: null };
+  if (isUndone && !isKept && !hasFailed && !mustWait(state, context))
+    state = { ...withRecord(state, { withdrawn }), resumed: null };
   const passed = passedContents(state);
   const asked = isKept ? (passed.at(-1) ?? content) : content;
   const known = [state.wanted, passed.at(-1), ...passed.filter((each) => rejected.has(each.key))].find((each) =>
@@ -140,6 +151,8 @@ export function plan(given: GuardState, context: GuardContext): Step {
     state = withGood(state, noConfig);
   const key = (isDisabled ? noConfig : state.wanted)?.key;
   if (key === undefined) return [state];
+  if (state.record.isUrgent && key === state.running?.key && !(context.renders && mayRefresh(state)))
+    state = withRecord(state, { isUrgent: undefined });
   if (state.demand === 'kept' && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
   const whileRunning = state.unproven ?? (key === state.record.unverified ? trialOf(state, key)?.outcome : null);
   const outcome = key === state.running?.key ? whileRunning : state.rejected.get(key)?.outcome;
@@ -236,10 +249,12 @@ function beginTrial(
   state: GuardState,
   { candidate: content, isResumed }: Extract<Phase, { name: 'checking' }>,
   { health, hasContact = false }: CallResult,
-  { isDisabled, nowMs, times, renders, renderedTypes }: GuardContext,
+  context: GuardContext,
 ): GuardState {
+  const { isDisabled, nowMs, times, renders, renderedTypes } = context;
   // The model may have changed during the check.
   if (content === null || isDisabled || (content.key !== state.wanted?.key && content !== state.resumed)) return state;
+  if (content !== state.resumed && mustWait(state, context)) return state;
   const cause = failureOf(state, content.key)?.cause;
   if (cause === 'cut-off' && !hasContact)
     return withAttempt(state, content.key, { atMs: nowMs + times.contactTimeoutMs });
@@ -254,7 +269,7 @@ function beginTrial(
   // A restart or another rendering continues the newest change, so the way back stays the same.
   const isContinued = content === state.resumed || hasSameData(state.running, content);
   const withdrawn = isContinued ? state.record.withdrawn : served;
-  return apply(withRecord(noted, { good, withdrawn }), content, {
+  return apply(withChangeNoted(withRecord(noted, { good, withdrawn }), content, context), content, {
     name: 'applying',
     trial,
     reason: isResumed ? 'start' : 'change',
@@ -275,7 +290,11 @@ function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined,
   const outcome = isUnverified
     ? { reason: `in place, but the health check still fails (${health.reason})`, unverified: true }
     : null;
-  const cleared = withTriedWhileHealthy(withoutFailures(given, content.key), trial, false);
+  const cleared = withTriedWhileHealthy(
+    withoutFailures(withChangeNoted(given, content, context), content.key),
+    trial,
+    false,
+  );
   const state = {
     ...withRecord(cleared, { unverified: isUnverified ? content.key : undefined }),
     resumed: null,

@@ -75,6 +75,8 @@ export interface Demand {
   readonly position: Position;
   readonly router: 'enabled' | 'disabled' | 'absent';
   readonly isStaged: boolean;
+  /** Set if the router had never applied a config when this data arrived. */
+  readonly isFirst?: boolean;
 }
 
 export interface GuardState {
@@ -116,6 +118,10 @@ export interface GuardState {
 export interface GuardContext extends HandlerTraits {
   readonly nowMs: number;
   readonly isDisabled: boolean;
+  /** Milliseconds since 1970. */
+  readonly wallMs?: number;
+  /** Positive while the router's window is closed. */
+  readonly opensInMs?: number;
   /** From 0 to below 1. */
   readonly random: number;
 }

@@ -29,6 +29,7 @@ const partOutcomeSchema = z.union([partReplySchema, notUnderstood]);
 export interface Asker {
   readonly keepaliveMs: number;
   readonly applied: () => HelloRequest['applied'];
+  readonly onControllerTime: (at: number) => void;
   readonly state: () => RouterState;
   readonly isClosing: () => boolean;
   readonly dispatch: (input: RouterInput | DiskInput) => void;
@@ -70,6 +71,7 @@ export class Requests {
     }
     if (reply?.ok && request === newest.request) this.local.model.extendReach(reply.position, reply.reachIndex);
     if (reply?.ok) this.link.dialer.spread.agree(reply.reconnectSpreadMs);
+    if (reply?.ok && reply.at !== undefined) this.asker.onControllerTime(reply.at);
     dispatch({ input: 'hello-answered', request, reply });
     if (reply === null || state().session === null) this.link.search.afterHello(body).catch(() => {});
     if (!isClosing() && (state().session !== null || reply?.ok === false))

@@ -121,6 +121,7 @@ export class Session {
     this.#requests = new Requests(this.link, local, {
       keepaliveMs: this.#wantedKeepaliveMs,
       applied: () => reporter.report(),
+      onControllerTime: (at) => reporter.configs.window.noteControllerTime(at),
       state: () => this.#state,
       dispatch: (input) => this.dispatch(input),
       giveUpModel: (dispute) => this.#giveUpModel(dispute),
@@ -314,6 +315,8 @@ export class Session {
       case 'retry':
         this.heartbeats.filter.reset('retry');
         return this.#reporter.retry();
+      case 'now':
+        return this.#reporter.configs.hurry(direct.types);
       case 'current':
         this.#onCurrent(direct.position, direct.reachIndex);
         if (direct.prompt === true) this.#sendWholeHeartbeat();

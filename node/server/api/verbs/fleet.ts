@@ -78,11 +78,13 @@ const idBefore = (id: string): string =>
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { policy, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
+  { policy, references, schemas, deployGuard, currentGuard, messageOf, isNow, write }: Writer,
   counter: ReportCounter,
   { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
-  const leading = (request: Pick<RequestContext, 'from' | 'overridePolicy' | 'isDeployKey'>): LeaderContext => ({
+  const leading = (
+    request: Pick<RequestContext, 'from' | 'overridePolicy' | 'isDeployKey' | 'now'>,
+  ): LeaderContext => ({
     replica: replica(),
     reports: routerService().reports,
     counter,
@@ -91,10 +93,16 @@ export function rolloutVerbs(
     by: request.from,
     policy,
     overridesPolicy: policy.isOverridden(request),
+    isNow: isNow(request),
   });
 
   const rolloutTimer = new RolloutTimer(context, () =>
-    barrier.isOpen ? stagedRollouts.attendance((from) => leading({ from })) : [],
+    barrier.isOpen
+      ? [
+          ...stagedRollouts.attendance((from) => leading({ from })),
+          ['policy', () => policy.noteApplied(replica())] as const,
+        ]
+      : [],
   );
 
   function refuseUndeliverable(plan: RolloutPlan): void {

@@ -5,7 +5,14 @@ import { grantsAccess } from '../../../../messaging/rules/registers/key-register
 import { storedMessage } from '../../../../messaging/wire/change-message.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
-import { type ChangeRow, type EntityCommand, type Outcome, type Stamp, valuesSetBy } from '../../../model/index.js';
+import {
+  type ChangeRow,
+  type EntityCommand,
+  isGateRaised,
+  type Outcome,
+  type Stamp,
+  valuesSetBy,
+} from '../../../model/index.js';
 import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
 import { ReferenceGuard } from '../../changes/reference-guard.js';
 import type { Context } from '../../context/index.js';
@@ -72,6 +79,10 @@ export function createWriter(context: Context, { replica, routerService, meta }:
   const messageOf = ({ message }: Pick<RequestContext, 'message'>): string | undefined =>
     message === undefined ? undefined : storedMessage(message);
 
+  /** No router has a window before the gate. */
+  const isNow = ({ now }: Pick<RequestContext, 'now'>): boolean =>
+    now === true && isGateRaised(storage.model, 'windows');
+
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
     at: clock.now(),
@@ -79,6 +90,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     partOf: partOfStamp(context.requestId, context.partOf),
     message: messageOf(context),
     ...(policy.isOverridden(context) && { overridesPolicy: true }),
+    ...(isNow(context) && { now: true }),
   });
 
   return {
@@ -88,6 +100,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     deployGuard,
     currentGuard,
     messageOf,
+    isNow,
     stamp,
     propose,
     write,

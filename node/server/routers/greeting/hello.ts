@@ -41,6 +41,8 @@ export interface HelloFacts {
   readonly isTwin?: boolean;
   /** Number of routers that were recently online, and so would reconnect after a restart of NATS. */
   readonly fleetSize?: number;
+  /** Milliseconds since 1970. */
+  readonly at?: number;
 }
 
 /**
@@ -178,6 +180,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
     protocolVersion: agreed,
     heartbeatMs: facts.heartbeatMs,
     ...keepalivesFor(hello, facts),
+    ...(facts.at !== undefined && { at: facts.at }),
     ...(fleetSize >= limits.largeFleetMin && { reconnectSpreadMs: fleetSize * limits.reconnectMsPerRouter }),
     ...(holdsNewerThan(facts.endpoints, hello) ? {} : { endpoints: facts.endpoints }),
     position: facts.position,

@@ -2,12 +2,14 @@
 
 import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf } from '../../../../messaging/rules/rollout/reports.js';
+import type { WindowKeeper } from '../../../../messaging/rules/rollout/windows.js';
 import { firstMatching } from '../../../../messaging/util/binary-search.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { Holding } from '../verification/objections.js';
 import type { Liveness } from './liveness.js';
 import {
   isStuck,
+  keeperOf,
   modelSyncOf,
   type ReportedModel,
   type RouterStates,
@@ -56,6 +58,16 @@ export class FleetViews {
     });
   }
 
+  /** The routers that would be named if they had a window. */
+  *windowSuspects(nowMs: number): Generator<WindowKeeper & { readonly id: string; readonly offlineForMs?: number }> {
+    for (const seen of this.#parts.routers.values()) {
+      const { id, online, heardAt, refused, applied } = seen;
+      if (!online && refused === null) yield { id, ...keeperOf(seen), offlineForMs: nowMs - heardAt };
+      else if (online && (!applied?.window || applied.window.lacksZone || applied.window.clockAheadMs))
+        yield { id, ...keeperOf(seen) };
+    }
+  }
+
   /** The routers that make no progress, with the likely cause. */
   stalled(): { readonly router: string; readonly reason: string }[] {
     return [...this.#parts.troubled].flatMap((seen) => {
@@ -89,7 +101,7 @@ export class FleetViews {
 
   /** Number of online routers in each state of applying the model. */
   applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
-    const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
+    const states = { applied: 0, pending: 0, rejected: 0, received: 0, waiting: 0 };
     for (const seen of this.#parts.routers.values()) {
       const { applied, position } = this.#parts.lifted(seen);
       if (seen.online) states[applyStateOf({ applied, position, inSync: this.#syncOf(seen, standing).inSync })] += 1;

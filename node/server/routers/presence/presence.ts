@@ -9,6 +9,7 @@
  */
 
 import { type AppliedReport, unservedTypesOf } from '../../../../messaging/rules/rollout/programs.js';
+import { ignoresWindow } from '../../../../messaging/rules/rollout/windows.js';
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
@@ -27,6 +28,7 @@ import {
   awaySentence,
   isBehind,
   isPlainOnly,
+  keeperOf,
   lacksNothing,
   newRecord,
   repeatsRecord,
@@ -378,6 +380,11 @@ export class Presence {
   isPlainOnly(router: string): boolean {
     const seen = this.#routers.get(router);
     return seen !== undefined && isPlainOnly(seen);
+  }
+
+  ignoresWindow(router: string): boolean {
+    const seen = this.#routers.get(router);
+    return seen !== undefined && ignoresWindow(keeperOf(seen));
   }
 
   isRefused(router: string): boolean {

@@ -2,6 +2,7 @@
 
 import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import type { WindowKeeper } from '../../../../messaging/rules/rollout/windows.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import type { HistoryMark, KeptModel } from '../../../../messaging/wire/history-mark.js';
 import { comparable, type IndexType, isSamePosition, type Position } from '../../../../messaging/wire/position.js';
@@ -130,6 +131,12 @@ export interface ReportedModel {
 /** Whether the router has connected with a version that cannot fetch contents. One that has only been named has no `version`. */
 export const isPlainOnly = ({ protocolMax, version }: Pick<Seen, 'protocolMax' | 'version'>): boolean =>
   protocolMax === undefined ? version !== '' : protocolMax < contentsVersion;
+
+export const keeperOf = (seen: Seen): WindowKeeper => ({
+  plainOnly: isPlainOnly(seen),
+  position: seen.position,
+  applied: seen.applied,
+});
 
 export function newRecord(id: string, heardAt: number, silentSince: number): Seen {
   return {

@@ -29,7 +29,6 @@ export class SimulatedProcess {
   }
 }
 
-const beganAt = Date.UTC(2030, 0, 1);
 /** A turn of the event loop takes time, so that code which spins cannot stop the clock. */
 const turnMs = 0.01;
 const syncMs = 1;
@@ -37,6 +36,8 @@ const realSetImmediate = setImmediate;
 
 export class VirtualTime {
   events = 0;
+  /** The wall clock at the start, in milliseconds since 1970. */
+  beganAt = Date.UTC(2030, 0, 1);
   /** How long code waits when it yields to the event loop. On a busy controller, whole writes complete in that time. */
   yieldMs = turnMs;
   readonly #queue = new EventQueue();
@@ -113,7 +114,7 @@ export class VirtualTime {
             value === undefined ? this.sleep(delayMs) : this.sleep(delayMs).then(() => value),
         },
       ],
-      [Date, { now: () => beganAt + Math.floor(this.now) + (this.#processes.getStore()?.clockOffsetMs ?? 0) }],
+      [Date, { now: () => this.beganAt + Math.floor(this.now) + (this.#processes.getStore()?.clockOffsetMs ?? 0) }],
       [performance, { now: () => this.now + (this.#processes.getStore()?.blockedMs ?? 0) }],
       [Math, { random: () => this.#random.next() }],
       [crypto, { randomUUID: () => this.#uuid() }],

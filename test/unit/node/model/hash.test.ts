@@ -5,7 +5,7 @@ import { Model } from '../../../core/model/support.js';
 
 function hashAfter(hasGate: boolean, write: (store: ModelStore) => void): string {
   const { store } = new Model();
-  for (const gate of hasGate ? ['whole-comparison', 'parallel-rollouts'] : [])
+  for (const gate of hasGate ? ['whole-comparison', 'parallel-rollouts', 'windows'] : [])
     store.putRecord('gate', gate, { version: 11, index: 1, at: 1 });
   write(store);
   return modelHash(store);

@@ -18,3 +18,9 @@ test.serial('a seed repeats its schedule of agents exactly', async (t) => {
   const [first, second] = [await run(68, 1), await run(68, 1)];
   t.deepEqual([first.events, first.virtualMs, first.failures], [second.events, second.virtualMs, []]);
 });
+
+test.serial('two teams roll out side by side, and no healthy program reloads outside its window', async (t) => {
+  t.timeout(1_800_000);
+  const [failure] = (await run(testSeed() * 1_000 + 500, 2)).failures;
+  t.is(failure, undefined, `npm run faults simulate -- --profile agents --seed ${failure?.seed} --trace`);
+});

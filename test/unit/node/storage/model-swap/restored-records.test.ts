@@ -18,6 +18,8 @@ const expected: Record<Exclude<RecordBucket, 'key' | 'hosts'>, string> = {
   rollout: '',
   rolloutPlan: '',
   rolloutLock: '',
+  waitingRouters: 'held',
+  nowCommand: '',
   endedRollouts: '',
   failedChanges: '',
   historyRange: 'held saved',

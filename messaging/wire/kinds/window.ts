@@ -1,0 +1,124 @@
+/** The times at which a router takes changes, such as `Mon-Fri 22:00-06:00 Europe/Berlin`. Pure. */
+
+import * as z from 'zod';
+import { tryOr } from '../../util/try-or.js';
+import type { Spec } from './kind.js';
+
+/** The field `window` of a router: one or several windows. A text may have several too, separated by `;`. */
+export type Windows = string | readonly string[];
+
+interface Window {
+  /** The days on which it opens. Monday is 1. */
+  readonly days: readonly number[];
+  /** Minutes after midnight of such a day. */
+  readonly from: number;
+  readonly to: number;
+  readonly zone: string;
+}
+
+/** Milliseconds since 1970. */
+export interface Opening {
+  readonly opensAt: number;
+  readonly closesAt: number;
+}
+
+const windowsMax = 16;
+const dayMinutes = 24 * 60;
+const dayNames = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'];
+const form = /^(?:([a-z]{3}(?:\s*[-,]\s*[a-z]{3})*)\s+)?(\d\d?):([0-5]\d)\s*-\s*(\d\d?):([0-5]\d)(?:\s+(\S+))?$/i;
+
+const textsOf = (windows: Windows): readonly string[] => [windows].flat().flatMap((each) => each.split(';'));
+
+/** @throws Error with the cause, for operators */
+function parseWindow(text: string): Window {
+  // A spreadsheet turns a hyphen into a dash.
+  const [, days = 'mon-sun', ...rest] = form.exec(text.trim().replaceAll('–', '-')) ?? [];
+  const [fromHour = Number.NaN, fromMinute = 0, toHour = 0, toMinute = 0] = rest.slice(0, 4).map(Number);
+  const [from, to, zone] = [fromHour * 60 + fromMinute, toHour * 60 + toMinute, rest[4]];
+  if (!(from < dayMinutes && to <= dayMinutes)) throw new Error('is not like `Mon-Fri 22:00-06:00 Europe/Berlin`');
+  if (zone === undefined) throw new Error('needs a time zone, such as Europe/Berlin or UTC');
+  if (from === to) throw new Error('opens and closes at the same time; a whole day is 00:00-24:00');
+  // Temporal also takes offsets and abbreviations such as EST, which miss summer time.
+  if (!/^UTC$|^[a-z]+\/[\w/+-]+$/i.test(zone) || !tryOr(() => new Temporal.ZonedDateTime(0n, zone), undefined))
+    throw new Error(`has the unknown time zone ${zone}; use a name such as Europe/Berlin, or UTC`);
+  return { days: days.split(',').flatMap(parseDays), from, to: to > from ? to : to + dayMinutes, zone };
+}
+
+function parseDays(range: string): readonly number[] {
+  const [first = -1, last = first, ...more] = range.split('-').map((day) => dayNames.indexOf(day.trim().toLowerCase()));
+  if (first < 0 || last < 0 || more.length > 0) throw new Error(`has the unknown days ${range.trim()}; use Mon to Sun`);
+  return Array.from({ length: ((last - first + 7) % 7) + 1 }, (_, at) => ((first + at) % 7) + 1);
+}
+
+export const windowsSchema = z
+  .union([z.string().max(1_024), z.array(z.string().max(128)).min(1)], { error: 'must be a text, or a list of texts' })
+  .superRefine((windows, context) => {
+    if (textsOf(windows).length > windowsMax) context.addIssue(`has more than ${windowsMax} windows`);
+    for (const text of textsOf(windows))
+      try {
+        parseWindow(text);
+      } catch (error) {
+        context.addIssue(`${JSON.stringify(text.trim())} ${(error as Error).message}`);
+      }
+  })
+  .optional();
+
+export function windowsOf(router: { readonly spec: Spec } | null | undefined): Windows | undefined {
+  return (router?.spec['window'] as Windows | null | undefined) ?? undefined;
+}
+
+/**
+ * A time that summer time skips counts as the time after the change. A time that it repeats opens a window at its first occurrence,
+ * and closes one at its second.
+ */
+function openingOf({ days, from, to, zone }: Window, at: number): Opening | undefined {
+  const today = Temporal.Instant.fromEpochMilliseconds(Math.floor(at)).toZonedDateTimeISO(zone).toPlainDate();
+  const instant = (day: Temporal.PlainDate, minutes: number, disambiguation: 'compatible' | 'later') => {
+    const local = day.toPlainDateTime().add({ minutes });
+    const zoned = local.toZonedDateTime(zone, { disambiguation });
+    const isSkipped = !zoned.toPlainDateTime().equals(local);
+    return (isSkipped ? (zoned.add({ nanoseconds: 1 }).getTimeZoneTransition('previous') ?? zoned) : zoned)
+      .epochMilliseconds;
+  };
+  // A weekly window may fall into the hour that summer time skips.
+  for (let ahead = -1; ahead <= 14; ahead += 1) {
+    const day = today.add({ days: ahead });
+    if (!days.includes(day.dayOfWeek)) continue;
+    const opening = { opensAt: instant(day, from, 'compatible'), closesAt: instant(day, to, 'later') };
+    if (opening.closesAt > Math.max(at, opening.opensAt)) return opening;
+  }
+  return undefined;
+}
+
+/** The window that is open at this time, or else the next. Undefined if this machine knows the zone of none of them. */
+export function openingAt(windows: Windows, at: number): Opening | undefined {
+  const openings = textsOf(windows).flatMap((text) => tryOr(() => openingOf(parseWindow(text), at), undefined) ?? []);
+  return openings.sort((one, other) => one.opensAt - other.opensAt)[0];
+}
+
+export const knowsZones = (windows: Windows): boolean =>
+  textsOf(windows).every((text) => tryOr(() => parseWindow(text), undefined));
+
+/** Returns a function that says when a router can next take a change, which is `at` if it can now. A fleet has few different windows. */
+export function nextChances(at: number): (windows: Windows | undefined) => number {
+  const known = new Map<string, number>();
+  return (windows) =>
+    windows === undefined
+      ? at
+      : known.getOrInsertComputed(String(windows), () => Math.max(at, openingAt(windows, at)?.opensAt ?? at));
+}
+
+/** Whether this many whole windows lie between the two times. */
+export function hasMissed(windows: Windows, count: number, from: number, to: number): boolean {
+  const opening = openingAt(windows, from);
+  if (opening === undefined || opening.closesAt > to) return false;
+  const left = count - Number(opening.opensAt >= from);
+  return left === 0 || hasMissed(windows, left, opening.closesAt, to);
+}
+
+/** `2027-01-08 22:00 Europe/Berlin`, in the zone of this machine. */
+export function openingText(at: number | null): string {
+  if (at === null) return 'it knows its time zone';
+  const time = Temporal.Instant.fromEpochMilliseconds(Math.floor(at)).toZonedDateTimeISO(Temporal.Now.timeZoneId());
+  return `${time.toPlainDate()} ${time.toPlainTime().toString({ smallestUnit: 'minute' })} ${time.timeZoneId}`;
+}
