@@ -65,9 +65,7 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   const waiting = ids.find((id) => ports.get(id) !== 99);
   const unwritten = fileOf(`{kind: router, name: ${waiting}, spec: {configs: [web]}}`);
   const shared = fileOf('{kind: config, name: web, spec: {type: web.v1, data: {port: 82}}}');
-  const lines = ['diff', 'model update'].flatMap((verb) =>
-    [shared, unwritten].map((file) => `${verb} -f ${file}`),
-  );
+  const lines = ['diff', 'model update'].flatMap((verb) => [shared, unwritten].map((file) => `${verb} -f ${file}`));
   const imported = await quorate(`import ${exported} --yes`);
   t.is(imported.code, 0, imported.stderr);
   t.regex(imported.stderr, /unfinished rollout/);
@@ -76,11 +74,10 @@ test.serial('files that a rollout is about to depart from do not count as unchan
     t.is(code, 1, line);
     t.regex(stderr, /unfinished rollout/, line);
   }
-  await succeed(`apply -f ${shared}`);
-  await succeed(`diff -f ${shared} --routers`);
-  t.false([...ports.values()].includes(99), 'the files replace the paused rollout');
+  t.regex((await quorate(`apply -f ${shared}`)).stderr, /rollout-running/, 'these files lack some of its entities');
   await succeed(`apply -f ${fleet(82)}`);
-  await succeed(`diff -f ${fleet(82)}`);
+  await succeed(`diff -f ${fleet(82)} --routers`);
+  t.false([...ports.values()].includes(99));
 });
 
 test.serial('a large change goes out under the policy, although most of it concerns no router', async (t) => {
