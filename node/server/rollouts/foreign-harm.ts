@@ -4,7 +4,7 @@
  */
 
 import { activePrograms, type ProgramReport, withoutPrograms } from '../../../messaging/rules/rollout/programs.js';
-import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/presence/router-views.js';
 import { conditionsIn, programKeyOf } from './router-state.js';
 
@@ -43,4 +43,10 @@ export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied
     });
   }, all);
   return { reports, harmed };
+}
+
+/** An unfinished rollout may have, and so may one that was undone so recently that its programs are still recovering. */
+export function mayHaveHarmed(other: StagedRollout, { startedAt, drive }: StagedRollout, at: number): boolean {
+  const sinceAt = Math.max(startedAt, at - 2 * (drive?.timeoutMs ?? 0));
+  return isUnfinished(other) || (other.state === 'undone' && (other.endedAt ?? 0) > sinceAt);
 }

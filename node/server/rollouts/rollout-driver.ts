@@ -31,7 +31,7 @@ import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import { failedChanges, type ModelStore, policyOf, routersOf, writerOf } from '../../model/index.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart } from './cut-off.js';
-import type { Neighbour } from './foreign-harm.js';
+import { mayHaveHarmed, type Neighbour } from './foreign-harm.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -207,13 +207,11 @@ export class RolloutDriver {
     return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
 
-  /** The unfinished rollouts, and those that were undone so recently that their programs may still be recovering. */
-  #neighbours({ startedAt, drive }: StagedRollout): readonly Neighbour[] {
-    const sinceAt = Math.max(startedAt, this.#clock.now() - 2 * (drive?.timeoutMs ?? 0));
+  #neighbours(own: StagedRollout): readonly Neighbour[] {
     return [...this.#deps.all()].flatMap((other) => {
       const rollout = other === this ? undefined : this.#store.find(other.id);
-      if (rollout !== undefined && isUnfinished(rollout)) return other.#describe(rollout);
-      return (rollout?.state === 'undone' && (rollout.endedAt ?? 0) > sinceAt && other.#asNeighbour) || [];
+      if (rollout === undefined || !mayHaveHarmed(rollout, own, this.#clock.now())) return [];
+      return isUnfinished(rollout) ? other.#describe(rollout) : (other.#asNeighbour ?? []);
     });
   }
 

@@ -52,7 +52,7 @@ export function decideStage(all: StageFacts): StageDecision {
     // Rule 8: no stage passes beside the harm of another rollout.
     awaitHarmOfOthers(facts) ??
     // Rule 9: a stage waits until each online router has had its window.
-    awaitWindows(facts, evidence) ??
+    awaitWindows(facts, ({ state }) => state.type === 'waiting') ??
     // Rule 3: ready routers go first.
     addCanaries(facts, evidence) ??
     // Rule 4: a stage passes on evidence.
@@ -122,11 +122,17 @@ function awaitHarmOfOthers({ harmedByOthers = [], isOverdue }: StageFacts): Stag
     : { type: 'wait' };
 }
 
-function awaitWindows({ stage }: StageFacts, { judged }: Evidence): StageDecision | undefined {
-  if (!judged.some(({ state }) => state.type === 'waiting')) return undefined;
-  const hasChanged = ({ stage: own, state }: GivenRouter) =>
-    own === stage && state.type !== 'waiting' && state.type !== 'offline';
-  return { type: 'window', bakesFirst: judged.some(hasChanged) };
+function awaitWindows(facts: StageFacts, isAwaited: (router: GivenRouter) => boolean): StageDecision | undefined {
+  const judged = facts.given.filter(({ isExcused }) => !isExcused);
+  const routers = idsOf(judged.filter(isAwaited));
+  const hasChanged = ({ stage, state }: GivenRouter) =>
+    stage === facts.stage && state.type !== 'waiting' && state.type !== 'offline';
+  return routers.length > 0 ? { type: 'window', routers, bakesFirst: judged.some(hasChanged) } : undefined;
+}
+
+/** A router that is offline before its window has missed nothing yet, and may still give the evidence that is lacking. */
+function awaitEvidence(facts: StageFacts): StageDecision {
+  return awaitWindows(facts, ({ waitsOffline }) => waitsOffline === true) ?? waitOrFail(facts);
 }
 
 function addCanaries(facts: StageFacts, evidence: Evidence): StageDecision | undefined {
@@ -157,8 +163,8 @@ function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): Stag
 function requireHealthCheck(facts: StageFacts, { judged, users, unchecked }: Evidence): StageDecision | undefined {
   if (unchecked.length === 0) return undefined;
   const checkable = new Set([...judged, ...users].flatMap(checksOf));
-  const mayCome = !facts.isOverdue && unchecked.every((each) => checkable.has(each));
-  return mayCome ? { type: 'wait' } : { ...undoOrHalt([], facts), unchecked };
+  const decision = unchecked.every((each) => checkable.has(each)) ? awaitEvidence(facts) : undoOrHalt([], facts);
+  return decision.type === 'fail' ? { ...decision, unchecked } : decision;
 }
 
 const checksOf = ({ subjects, checks = subjects }: Router): readonly string[] => checks;
@@ -170,7 +176,7 @@ function requireGoodRouter(
 ): StageDecision | undefined {
   const isEnough = (router: GivenRouter) =>
     !router.isPartlyGood || untestedOf(router).every((each) => rendered.has(each));
-  return !good.some(isEnough) && facts.given.length + users.length > 0 ? waitOrFail(facts) : undefined;
+  return !good.some(isEnough) && facts.given.length + users.length > 0 ? awaitEvidence(facts) : undefined;
 }
 
 /** Nobody is left to try the rest. Data that has left a router's files as they were is no reason to stop. */
@@ -179,7 +185,7 @@ function limitUntriedRouters(facts: StageFacts, { open, rendered, users }: Evide
     open.filter((each) => !rendered.has(each)),
     users.filter(({ presence, isHealthy }) => presence === 'offline' || isHealthy === false),
   );
-  return unable.length > facts.untriedMax ? waitOrFail(facts) : undefined;
+  return unable.length > facts.untriedMax ? awaitEvidence(facts) : undefined;
 }
 
 function pass({ users }: Evidence): StageDecision {

@@ -157,6 +157,7 @@ export function factsOf(
       report,
       state,
       isPartlyGood,
+      waitsOffline: state.type === 'offline' && verdict.state === 'waiting',
       isHealthy: report.applied?.health?.healthy,
       isExcused: excused.has(id),
       isIllWithoutChange: isIllWithoutChange(worst),

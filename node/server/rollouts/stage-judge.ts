@@ -184,7 +184,10 @@ export function judgeStage(
   const decision = decideStage(facts);
   const excused = watch.excused ?? rollout.excused ?? [];
   const background = new Set(backgroundIn(facts).map(({ id }) => id));
-  const counted = facts.given.filter(({ id, isExcused }) => !isExcused && !background.has(id));
+  const awaitedWindows = new Set(decision.type === 'window' ? decision.routers : []);
+  const counted = facts.given
+    .filter(({ id, isExcused }) => !isExcused && !background.has(id))
+    .map((each) => (awaitedWindows.has(each.id) ? ({ ...each, state: { type: 'waiting' } } as const) : each));
   const failed = new Set(decision.type === 'fail' || decision.type === 'excuse' ? decision.routers : []);
   if (decision.type === 'excuse') {
     const added = counted.flatMap((each) => (failed.has(each.id) ? { router: each.id, reason: reasonOf(each) } : []));

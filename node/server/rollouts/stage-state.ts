@@ -42,6 +42,8 @@ export interface GivenRouter extends Router {
   readonly unchecked?: readonly string[];
   /** Set if the router is not good, but some of its programs are. `tests` and `renders` then have only their subjects. */
   readonly isPartlyGood?: boolean;
+  /** Set if the router is offline, and its window has not opened since it got the change. */
+  readonly waitsOffline?: boolean;
 }
 
 /** A router of a later stage. `able` means that it is online, and can get its data early. */
@@ -98,8 +100,8 @@ export interface StageFailure {
 
 export type StageDecision =
   | { readonly type: 'wait' }
-  /** Only routers that wait for their windows are left. If others of the stage have changed, the bake time comes first. */
-  | { readonly type: 'window'; readonly bakesFirst: boolean }
+  /** Only these routers, which wait for their windows, are left. If others of the stage have changed, the bake time comes first. */
+  | { readonly type: 'window'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
   /** These routers have failed within the tolerance. The stage is decided again without them. */
   | { readonly type: 'excuse'; readonly routers: readonly string[] }
   | StageFailure

@@ -1,38 +1,25 @@
-/** Plays rollouts on a noisy fleet. The planner, the record's conditions, the judge and the choice of steps are real. */
+/** Plays rollouts on a noisy fleet, and counts the right decisions. */
 
 import { planWithinPolicy } from '../../../../console/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
-import type { RolloutPlan, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
-import type { RouterVerdict } from '../../../../node/server/rollouts/command-changes.js';
 import { type Watched, watchedAtStart } from '../../../../node/server/rollouts/cut-off.js';
-import { nextStep, type RolloutStep } from '../../../../node/server/rollouts/next-step.js';
-import { earlyWith, participantsOf, type Stage, withCanaries } from '../../../../node/server/rollouts/participants.js';
 import { RollCall } from '../../../../node/server/rollouts/roll-call.js';
-import { conditionsWith } from '../../../../node/server/rollouts/router-state.js';
-import { judgeStage } from '../../../../node/server/rollouts/stage-judge.js';
-import { StageWatch } from '../../../../node/server/rollouts/stage-watch.js';
-import type { Progress } from '../../../../node/server/routers/index.js';
 import { seededRandom } from '../../../support/random.js';
-import { firstStage, steppingClock, written } from '../../../support/reports.js';
-import { able, changeOf, config, router } from '../../../system/rollouts/plan-fixtures.js';
+import { steppingClock } from '../../../support/reports.js';
+import { able, changeOf, config, entity, reporting, router } from '../../../system/rollouts/plan-fixtures.js';
+import { bakeMs, modelOf, type PlayedChange, PlayedRollout } from '../../../system/rollouts/played-rollout.js';
 import { type Effect, NoisyFleet } from './noisy-fleet.js';
 
 export const guidePolicy = { stages: '1,25%,100%', tolerate: '5%' };
-const bakeMs = 60_000;
-const timeoutMs = 120_000;
-const lookEveryMs = 15_000;
 
 export interface Scenario {
   readonly routers: number;
   /** The number of routers whose own config changes. */
   readonly sites: number;
   readonly policy: typeof guidePolicy;
-}
-
-interface Setup extends Omit<Stage, 'rollout'> {
-  readonly ids: readonly string[];
-  readonly tolerate: string;
+  /** The effect of a second rollout, which changes the shared config of another program on all routers. */
+  readonly beside?: Effect;
 }
 
 /** `of` leaves out the changes whose harm never exceeds the tolerance. */
@@ -43,51 +30,63 @@ export async function rateOf(
 ): Promise<{ readonly right: number; readonly of: number }> {
   const setup = setUp(scenario);
   const outcomes = await Promise.all(
-    Array.from({ length: seeds }, (_, seed) => isDecidedRightly(setup, effect, seed + 1)),
+    Array.from({ length: seeds }, (_, seed) => isDecidedRightly(scenario, setup, effect, seed + 1)),
   );
   return { right: outcomes.filter(Boolean).length, of: outcomes.filter((each) => each !== undefined).length };
 }
 
-function setUp({ routers, sites, policy: { stages, tolerate } }: Scenario): Setup {
+interface Setup {
+  readonly ids: readonly string[];
+  readonly own: PlayedChange;
+  readonly other: PlayedChange | undefined;
+}
+
+function setUp({ routers, sites, beside, policy: { stages } }: Scenario): Setup {
   const ids = Array.from({ length: routers }, (_, at) => `edge-${at}`);
-  const before = ids.flatMap((id) => [config(id, 80), router(id, [id])]);
-  const planned = planWithinPolicy({
-    ...changeOf(
-      before,
-      ids.slice(0, sites).map((id) => config(id, 81)),
-    ),
-    routers: ids.map((id) => able(id)),
-    policy: { stages, bakeMs, allowance: { limit: Number.parseInt(stages, 10), used: [] } },
-    sizes: parseStages(stages) ?? [],
-    bakeMs,
-    failures: [],
-  });
-  if (planned === null) throw new Error('the change has no stages');
-  const entities = new Map(before.map((each) => [`${each.kind}/${each.id}`, each]));
-  const model = {
-    get: (kind: string, id: string) => entities.get(`${kind}/${id}`),
-    outcomeOf: () => undefined,
-    referrers: (_kind: string, id: string) => [entities.get(`router/${id}`)],
-  } as unknown as Stage['model'];
-  return { ids, model, plan: planned.plan, tolerate };
+  const dns = (port: number) => entity('config', 'dns', { type: 'dns.v1', data: { port } });
+  const before = [dns(53), ...ids.flatMap((id) => [config(id, 80), router(id, beside ? [id, 'dns'] : [id])])];
+  const applied = { ...reporting, configTypes: ['web.v1', 'dns.v1'] };
+  const changeTo = (type: string, changed: typeof before, tested?: readonly string[]): PlayedChange => {
+    const planned = planWithinPolicy({
+      ...changeOf(before, changed),
+      routers: ids.map((id) => able(id, { applied })),
+      policy: { stages, bakeMs, allowance: { limit: Number.parseInt(stages, 10), used: [] } },
+      ...{ sizes: parseStages(stages) ?? [], bakeMs, failures: [], tested: new Set(tested) },
+    });
+    if (planned === null) throw new Error('the change has no stages');
+    return { type, model: modelOf(before), plan: planned.plan };
+  };
+  const own = changeTo(
+    'web.v1',
+    ids.slice(0, sites).map((id) => config(id, 81)),
+  );
+  return { ids, own, other: beside && changeTo('dns.v1', [dns(54)], own.plan.stages[0]) };
 }
 
 /** Harm must stop the first stage in which it exceeds the tolerance, and indirect harm the one after it. */
-async function isDecidedRightly(setup: Setup, effect: Effect, seed: number): Promise<boolean | undefined> {
-  const fleet = new NoisyFleet(setup.ids, effect, setup.plan.stages.length * bakeMs, seededRandom(seed));
-  const planned = new Set(setup.plan.stages.flat());
+async function isDecidedRightly(
+  { beside, policy: { tolerate } }: Scenario,
+  setup: Setup,
+  effect: Effect,
+  seed: number,
+): Promise<boolean | undefined> {
+  const effects = { 'web.v1': effect, ...(beside && { 'dns.v1': beside }) };
+  const fleet = new NoisyFleet(setup.ids, effects, setup.own.plan.stages.length * bakeMs, seededRandom(seed));
+  const planned = new Set(setup.own.plan.stages.flat());
+  const random = seededRandom(seed + 1_000_000);
   fleet.addEarlierTrouble(
     setup.ids.filter((id) => !planned.has(id)),
-    seededRandom(seed + 1_000_000),
+    random,
   );
-  const { stoppedIn, plan } = await play(setup, fleet);
-  if (effect === 'harmless') return stoppedIn === undefined;
-  if (effect === 'indirect') return stoppedIn !== undefined && stoppedIn <= 2;
+  const { end, record, plan } = await play(setup, fleet, tolerate, random.between(0, bakeMs));
+  const stoppedIn = end === 'complete' ? Infinity : record.stage;
+  if (effect === 'harmless') return end === 'complete';
+  if (effect === 'indirect') return stoppedIn <= 2;
   const exceededAt = plan.stages.findIndex((_, at) => {
     const reached = plan.stages.slice(0, at + 1).flat();
-    return reached.filter((id) => fleet.harmed.has(id)).length > toleratedAmong(reached.length, setup.tolerate);
+    return reached.filter((id) => fleet.harmed.has(`web.v1 ${id}`)).length > toleratedAmong(reached.length, tolerate);
   });
-  return exceededAt === -1 ? undefined : stoppedIn !== undefined && stoppedIn <= exceededAt + 1;
+  return exceededAt === -1 ? undefined : stoppedIn <= exceededAt + 1;
 }
 
 function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched> {
@@ -103,58 +102,12 @@ function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched
   );
 }
 
-async function play(
-  setup: Setup,
-  fleet: NoisyFleet,
-): Promise<{ readonly stoppedIn: number | undefined; readonly plan: RolloutPlan }> {
+/** Returns the first rollout once it has ended. The other one begins `laterMs` after it. */
+async function play({ own, other }: Setup, fleet: NoisyFleet, tolerate: string, laterMs: number) {
   const time = { nowMs: 0 };
-  let { plan } = setup;
-  let rollout: StagedRollout = {
-    ...firstStage,
-    stage: 0,
-    stages: plan.stages.map(({ length }) => length),
-    bakeMs,
-    tolerate: setup.tolerate,
-    onlineAtStart: await callSample(fleet, time),
-    drivers: ['ann'],
-    drive: { timeoutMs },
-    reservation: { limit: plan.stages[0]?.length ?? 1, canaries: [], stopped: [] },
-  };
-  let stage = 1;
-  let joining = plan.stages[0] ?? [];
-  while (stage <= plan.stages.length) {
-    const conditions = conditionsWith(rollout, { planned: plan.stages.flat(), joining }, fleet.reports(time.nowMs), []);
-    rollout = { ...rollout, ...conditions, stage, written: stage };
-    fleet.give(joining, time.nowMs);
-    const step = awaitStep({ rollout, plan, model: setup.model }, fleet, time);
-    if (step.type === 'add-canaries') {
-      rollout = { ...rollout, early: earlyWith(rollout, step.canaries) };
-      plan = withCanaries(setup.plan, rollout.early);
-      joining = step.canaries.map(({ id }) => id);
-    } else if (step.type === 'pass') {
-      rollout = { ...rollout, passed: stage, excused: step.progress.excused };
-      joining = plan.stages[stage] ?? [];
-      stage += 1;
-    } else return { stoppedIn: stage, plan };
-  }
-  return { stoppedIn: undefined, plan };
-}
-
-function awaitStep(stage: Stage, fleet: NoisyFleet, time: { nowMs: number }): RolloutStep {
-  const participants = participantsOf(stage, () => true);
-  const watch = new StageWatch('key', fleet.reports(time.nowMs), { atMs: time.nowMs, position: written });
-  for (;;) {
-    const reports = new Map(fleet.reports(time.nowMs).map((each) => [each.id, each]));
-    const seen = { reports, verdictOf, mayBeOnline: () => false, nowMs: time.nowMs, position: written };
-    const { judged, unheard } = judgeStage(stage, participants, watch, seen);
-    const step = nextStep(stage.rollout, judged);
-    if (step.type !== 'wait') return step;
-    // After the bake time, the leader prompts the routers, which answer at once.
-    time.nowMs += unheard.length > 0 ? 1 : lookEveryMs;
-  }
-}
-
-function verdictOf({ applied }: Progress): RouterVerdict {
-  const rejection = applied?.rejected[0];
-  return rejection === undefined ? { state: 'applied' } : { state: 'rejected', rejection, final: true };
+  const record = { tolerate, onlineAtStart: await callSample(fleet, time) };
+  const first = new PlayedRollout(own, fleet, record);
+  const all = other ? [first, new PlayedRollout(other, fleet, { ...record, startedAt: laterMs })] : [first];
+  while (first.end === undefined) time.nowMs += Math.min(...all.map((each) => each.look(time.nowMs, all)));
+  return first;
 }

@@ -30,3 +30,18 @@ for (const routers of options.routers.split(',').map(Number))
     );
     printRow([routers, sites, ...rates.map(({ right, of }) => `${right} of ${of}`)]);
   }
+
+printRow(['routers', 'two harmless: completes', 'beside direct harm: completes', 'beside a harmless one: harm stops']);
+for (const routers of options.routers.split(',').map(Number)) {
+  const pairs = [
+    ['harmless', 'harmless'],
+    ['harmless', 'direct'],
+    ['direct', 'harmless'],
+  ] as const;
+  const rates = await Promise.all(
+    pairs.map(([effect, beside]) =>
+      rateOf({ routers, sites: routers, beside, policy: options }, effect, Number(options.seeds)),
+    ),
+  );
+  printRow([routers, ...rates.map(({ right, of }) => `${right} of ${of}`)]);
+}

@@ -18,3 +18,10 @@ for (const sites of [1, 200])
       t.true(of > 10 && right === of, `${effect}: ${right} of ${of}`);
     }
   });
+
+test('beside a second rollout, harmless changes complete, and harmful ones stop', async (t) => {
+  const scenario = { routers: 200, sites: 200, policy, beside: 'harmless' } as const;
+  t.true((await rateOf(scenario, 'harmless', 20)).right >= 19);
+  const { right, of } = await rateOf(scenario, 'direct', 20);
+  t.true(of > 10 && right === of, `${right} of ${of}`);
+});
