@@ -2,6 +2,7 @@
  * Follows docs/guides/many-sites.md with 300 enrolled routers, beside the router `first` of the deployment guide. Three run
  * the guide's agent with a real nginx, and the others are clients in this process. Only paths and the bake time differ.
  */
+
 import { spawnSync } from 'node:child_process';
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -9,6 +10,8 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
 import { connectRouter } from '../../../messaging/index.js';
+import { windowsOf } from '../../../messaging/wire/kinds/window.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { blocksOf } from '../../project/hosts/manual.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
@@ -143,6 +146,11 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   t.regex(make(`${clean}b,#N/A,9\n`).stderr, /^b has #N\/A in the column 'Region', which is the error of a formula/);
   t.regex(make(`${clean}b,x,Err:502\n`).stderr, /^b has Err:502 in the column 'Opening hours'/);
   t.is(make('Name,Region,Opening hours,Notes\na,süd,9,#N/A\n').stdout, stdout);
+  const windows = ['Sat,Sun 01:00-02:00 UTC; 22:00-23:00 Europe/Berlin', undefined];
+  const shops: Entity[] = JSON.parse(
+    make(`Name,Region,Opening hours,window\na,x,9," ${windows[0]}"\nb,x,9, \n`).stdout,
+  );
+  t.deepEqual(shops.filter(({ kind }) => kind === 'router').map(windowsOf), windows);
   t.regex(make('Name,Region,Opening hours\n').stderr, /^The file lists no site/);
   t.regex(make(clean, 'latin1').stderr, /^The file is not in UTF-8/);
   t.regex(make('Shop,Region\n').stderr, /^The first line needs one column 'Name'/);

@@ -1,8 +1,13 @@
 /** Small fleets and their changes, for the planner of stages. */
+
 import type { Step } from '../../../console/model-access/step.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
+import type { UnfinishedRollout } from '../../../console/rollout/drive/unfinished.js';
+import { plannedWriteOf } from '../../../console/rollout/plan/in-the-way.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import { firstStage } from '../../support/reports.js';
 import { routerOf } from '../../ui/console/fixtures.js';
 
 export const entity = (kind: string, id: string, spec: Entity['spec'], tags: Entity['tags'] = {}): Entity => ({
@@ -33,4 +38,16 @@ export function changeOf(before: readonly Entity[], changed: readonly Entity[]) 
   });
   const after = [...before.filter((each) => !changed.some(same(each))), ...changed];
   return { steps, before, after };
+}
+
+/** A running rollout of the change, as the commands read it. */
+export function unfinishedOf(before: readonly Entity[], changed: readonly Entity[]): UnfinishedRollout {
+  const writes = changeOf(before, changed).steps.map((step) => ({ ...plannedWriteOf(step), stage: 1 }));
+  return {
+    rollout: firstStage,
+    progress: null,
+    driven: true,
+    writes,
+    details: { stages: [], entities: writes.map(entityKey) },
+  };
 }

@@ -69,6 +69,12 @@ test('a change that it may make only in part fails in its dry run, and before it
   t.like(await admin(`apply -f ${file} --dry-run`), { code: 0 });
 });
 
+test('it may give a window, and --now', async (t) => {
+  const file = fileOf('{kind: router, name: night, spec: {window: "22:00-06:00 UTC"}}');
+  t.like(await ci(`apply -f ${file} --now`), { code: 0 });
+  t.regex((await ci('model history --limit 1')).stdout, /\bci\b.*\[now\]/s);
+});
+
 test('an enrolment that a rollout refuses leaves no token', async (t) => {
   const connection = await openConnection({
     servers: urls,

@@ -49,6 +49,10 @@ export class GuardedProgram {
   isStaged = false;
   /** What the controllers say about the newest change. */
   isUndoAutomatic: boolean | undefined = false;
+  /** Whether the newest change has `--now`. */
+  isNow = false;
+  /** The time of day at which the router's window opens. Null if it cannot tell. */
+  opensAt: number | null = 0;
   #upAtMs = -Infinity;
   guard: ConfigGuard;
   readonly #outcomes = new Map<string, Outcome>();
@@ -150,7 +154,10 @@ export class GuardedProgram {
       clock: this.clock,
       needsModel,
       probe: async () => !this.blocks.has(this.#runs),
-      askAboutUndo: async () => ({ automatic: this.isUndoAutomatic }),
+      askAboutUndo: async () => ({ automatic: this.isUndoAutomatic, now: this.isNow }),
+      window: {
+        opensAt: () => (this.opensAt === null || this.opensAt > this.clock.wallMs() ? this.opensAt : undefined),
+      },
       settle: (key, outcome) => this.#outcomes.set(key, outcome),
       onChange: () => {},
     });
