@@ -112,10 +112,12 @@ export class Program {
    * Puts a saved set back. The signal aborts only `render`, so that a stopping agent leaves files that have worked.
    * A `render` may write further files, so the last one before a reload has the data that is being loaded.
    */
-  async restore(key: string, set: SavedSet, { signal, reason }: Pick<Call, 'reason'> & { signal?: AbortSignal }) {
+  async restore(key: string, set: SavedSet, call: Pick<Call, 'reason'> & Partial<Call>) {
+    const { signal, reason } = call;
     const [site, commands] = [this.#site, this.#commands];
-    // The change has failed before it touched a file, so an edit by hand stays.
-    const isUntouched = reason === 'revert' && site.record.loaded === key && this.#condition.name === 'loaded';
+    // An edit by hand stays if a change has failed before it touched a file.
+    const isLoaded = site.record.loaded === key && this.#condition.name === 'loaded';
+    const isUntouched = isLoaded && (reason === 'revert' || (await this.#keepsEdits(call)));
     const verb = Object.values(site.filesOf(set)).every((each) => each === null) ? 'removed' : 'restored';
     const load = async (isReloadDue: boolean): Promise<void> => {
       await site.returnTo(key, set, isReloadDue, reason === 'change' ? 'optional' : 'none');
@@ -153,6 +155,13 @@ export class Program {
     const error = new StepError(`the program is down, and will start with the new files; ${reasonOf(cause)}`, 'reload');
     this.#condition = { name: 'down', error };
     return error;
+  }
+
+  /** Outside the window, a start of the agent must not reload a healthy program. Missing files return, as after a reboot. */
+  async #keepsEdits({ reason, isOutsideWindow, signal }: Partial<Call>): Promise<boolean> {
+    if (reason !== 'start' || !isOutsideWindow || signal === undefined) return false;
+    const edited = this.#site.drift();
+    return edited.length > 0 && edited.every((path) => existsSync(path)) && succeeds(this.health(signal));
   }
 
   /** Whether the program takes its loaded set again. Undefined if that set is incomplete, so that a reload could do harm. */

@@ -25,6 +25,7 @@ import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-rou
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
 import { affectsRouters, type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
+import { sharedPart } from '../rollout/plan/in-the-way.js';
 import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
@@ -62,7 +63,10 @@ export const writeChecks = {
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
   'plain-readers': { concernsNew: never, run: plainReaders },
-  windows: { concernsNew: hasWindow, run: windows },
+  windows: {
+    concernsNew: hasWindow,
+    run: async (facts) => [...(await windows(facts)), ...(await hurriedRollouts(facts))],
+  },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
   delivery: {
     concernsNew: affectsRouters,
@@ -131,6 +135,18 @@ async function windows({ state: { client, leader }, intent }: Facts): Promise<Fi
   const held = routersById(suspects.length > 0 ? await allOfKind(client, 'router') : []);
   const ignoring = suspects.flatMap(({ id }) => (windowsOf(held.get(id)) ? [] : id));
   return ignoring.length > 0 ? [ignoredWindowError(ignoring)] : [];
+}
+
+/** A program that takes a change with `--now` takes all its newest data. */
+async function hurriedRollouts({ state, intent, change, author }: Facts): Promise<Findings> {
+  const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
+  const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
+  return waiting.flatMap((each) => {
+    const shared = routers && sharedPart(each, change, routers);
+    return shared
+      ? `with --now, ${shared} also takes what the rollout of ${each.rollout.title} has written for it, without waiting for the window`
+      : [];
+  });
 }
 
 /** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */

@@ -55,6 +55,7 @@ export interface Author extends Pick<DeliveryOptions, 'args'> {
   readonly payloadBytesMax?: number | undefined;
   /** Whether a rollout that is in the way may be aborted. */
   readonly mayAbort?: boolean;
+  readonly isNow?: boolean | undefined;
 }
 
 export function authorOf(connection: NatsConnection, operator: Operator): Author {

@@ -24,7 +24,10 @@ export interface WritePlan extends Delivery {
 /** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
 export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const own = ownRollout(state, intent);
-  const continues = own ? [own] : deliveringAll(intent);
+  // Other changes may have been made since, which the same files now take back.
+  const standing = intent.files?.standings.find(({ unfinished }) => unfinished === own);
+  const isCompared = standing !== undefined && standing.delivered.size > 0 && standing.contradicted.length === 0;
+  const continues = own && !isCompared ? [own] : deliveringAll(intent);
   if (continues.length > 0) {
     const refusals = continues.map(({ rollout }) => pausedRefusal(rollout, intent.staging?.untilStage));
     const [refusal] = refusals;

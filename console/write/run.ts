@@ -4,6 +4,7 @@ import type { ApiClient } from '../../messaging/clients/api/client.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
+import type { StagedRollout } from '../../messaging/wire/schemas/stages.js';
 import { isPaused } from '../../messaging/wire/schemas/stages.js';
 import { clean } from '../presentation/text.js';
 import { type Described, describedIn } from '../rollout/drive/own-configs.js';
@@ -15,6 +16,7 @@ import {
   followRollout,
   judgeRollout,
   printCompleted,
+  rolloutCommand,
 } from '../rollout/flows/follow.js';
 import {
   isWaiting,
@@ -111,7 +113,12 @@ async function checkedPlan(run: Run, write: Write, hasAborted: boolean): Promise
   const { context, session, given, warned } = run;
   const { out, args } = context;
   const { state, intent } = write;
-  const author: Author = { ...authorOf(session.connection, given), args, mayAbort: state?.isOverride && !hasAborted };
+  const author: Author = {
+    ...authorOf(session.connection, given),
+    args,
+    isNow: given.now,
+    mayAbort: state?.isOverride && !hasAborted,
+  };
   const plan = state === null ? { warnings: [] } : await (given.dryRun ? planDryRun : planWrite)(state, intent, author);
   if (plan.note !== undefined) out.note(plan.note);
   for (const warning of plan.warnings.filter((each) => !warned.has(each))) {
@@ -204,13 +211,20 @@ async function rollOut(
   let last: CompletedRollout | null = null;
   for (const each of continues ?? []) {
     const paused = pausedRefusal(each.rollout, staging?.untilStage);
+    const isGuest = each.rollout.input !== input;
+    if (isGuest && now && !each.rollout.now) context.out.warn(unhurriedWarning(context, each.rollout));
     if (paused !== null) context.out.warn(clean(paused.message));
-    else last = await continueRollout(context, client, each, { ...drive, isGuest: each.rollout.input !== input });
+    else last = await continueRollout(context, client, each, { ...drive, isGuest, now: now && !isGuest });
   }
   if (last !== null) return last;
   if (staged === undefined) return null;
   const rollout = await startRollout(client, staged, requestId);
   return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
+}
+
+/** It may be that of another team, whose change is in the same files. */
+function unhurriedWarning(context: CommandContext, rollout: StagedRollout): string {
+  return `--now does not apply to the rollout of ${clean(rollout.title)}, which other files have started. Hurry it with \`${rolloutCommand(context, 'resume --now', rollout)}\``;
 }
 
 /** Says what the plan would do with an unfinished rollout. */

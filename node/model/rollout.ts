@@ -47,9 +47,11 @@ export function unfinishedRollouts(store: Pick<ModelStore, 'records'>): readonly
     .sort((one, other) => one.startedAt - other.startedAt);
 }
 
-export function lastEndedRollout(store: Records): StagedRollout | undefined {
+/** Newest first. */
+export function endedRollouts(store: Records): readonly StagedRollout[] {
   const held = store.record('rollout', rolloutKey);
-  return held && isUnfinished(held) ? store.record('endedRollouts', rolloutKey)?.[0] : held;
+  const listed = store.record('endedRollouts', rolloutKey) ?? [];
+  return held && !isUnfinished(held) ? [held, ...listed.filter(({ id }) => id !== held.id)] : listed;
 }
 
 export function rolloutWithId(store: Records, id: string): StagedRollout | undefined {

@@ -46,12 +46,12 @@ export const isHandedOver = ({ state, drive, waiting, heldBy }: StagedRollout): 
   state === 'running' && drive?.detach === true && (waiting ?? heldBy) !== undefined;
 
 async function advanceOrUndo(client: ApiClient, rollout: StagedRollout, options: DriveOptions): Promise<StagedRollout> {
-  const { signal, timeoutMs, detach, untilStage, onEvent } = options;
+  const { signal, timeoutMs, detach, untilStage, now, onEvent } = options;
   const stage = Math.max(1, rollout.stage);
   signal.throwIfAborted();
   try {
     const params = { id: rollout.id, stage, drive: { timeoutMs, detach, untilStage } };
-    return await client.request('rollout.advance', params, { signal, timeoutMs: requestTimeoutMs });
+    return await client.request('rollout.advance', params, { signal, now, timeoutMs: requestTimeoutMs });
   } catch (error) {
     if (!isRefusedWrite(error)) throw error;
     const reason = `a write of stage ${stage} was refused: ${toQuorateError(error).message}`;

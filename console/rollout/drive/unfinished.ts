@@ -49,13 +49,13 @@ export async function chosenRollout(client: ApiClient, name: string | undefined)
   const all = rolloutsOf(leader);
   const named = (each: { readonly id?: string | undefined; readonly title: string }) =>
     name === undefined || hasName({ id: '', ...each }, name);
-  const [first = [leader.lastRollout ?? []].flat().find(named), second] = all.filter(named);
-  if (second === undefined && (first !== undefined || name === undefined))
-    return client.request('rollout.get', { id: first?.id, details: true });
+  const [first, second] = all.filter(named);
+  const view = second ? undefined : await client.request('rollout.get', { id: first ? first.id : name, details: true });
+  if (view && (view.rollout !== null || name === undefined)) return view;
   const names = all.map((each) => `${each.name ?? each.title} (by ${each.startedBy})`).join(', ');
   if (second !== undefined)
     throw new QuorateError('usage', `several rollouts are unfinished: ${names}`, 'Add the name of one to the command.');
-  throw new QuorateError('not-found', `there is no unfinished rollout ${name}`, {
+  throw new QuorateError('not-found', `there is no unfinished or recent rollout ${name}`, {
     remedy: all.length > 0 ? `These are unfinished: ${names}.` : 'Past changes are listed by `quorate model history`.',
   });
 }

@@ -7,6 +7,7 @@ import type { RouterEffect } from '../../../messaging/rules/rollout/router-effec
 import { type Trial, uncheckedRouters } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { nextChances, windowsOf } from '../../../messaging/wire/kinds/window.js';
 import type { Step } from '../../model-access/step.js';
 import type { FleetChange } from './split-stages.js';
@@ -28,7 +29,7 @@ interface RouterFacts {
 /** Orders the routers as canaries: first those that test most of the change, then those whose failure costs least. */
 export function bestFirst(
   ids: readonly string[],
-  { after, policy, spread = '', repeated, replacement, tested = new Set(), at }: FleetChange & History,
+  { before, after, policy, spread = '', repeated, replacement, tested = new Set(), at }: FleetChange & History,
   { effects, trials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
@@ -46,8 +47,10 @@ export function bestFirst(
   // A stage would have to wait if another rollout were testing the rest of its group.
   const sharingOf = (id: string): number => (tested.has(id) ? 1 : 2 * Number(testedGroups.has(groupOf(id))));
   const nextChance = nextChances(at ?? 0);
+  const held = routersById(before);
+  const isFirstConfig = (id: string): boolean => configIdsOf(held.get(id) ?? { spec: {} }).length === 0;
   const opensAt = (id: string): number =>
-    at === undefined || counted.has(id) ? 0 : nextChance(windowsOf(entities.get(id))) - at;
+    at === undefined || counted.has(id) || isFirstConfig(id) ? 0 : nextChance(windowsOf(entities.get(id))) - at;
   // From the weightiest criterion to the least.
   const criteria = [
     (id: string) => testsNothing.has(id),

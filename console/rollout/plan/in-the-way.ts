@@ -71,8 +71,12 @@ export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Cha
     .map(plannedWriteOf);
   if (own.length === 0) return undefined;
   const model = modelOf(before);
-  const mine = { ...footprintOf(own, model), referenced: new Set<string>() };
-  return overlapOf(mine, { ...footprintOfRollout(unfinished, model), referenced: new Set() }, () => undefined);
+  const mine = { ...footprintOf(own, model), referenced: new Set<string>(), needed: new Set<string>() };
+  return overlapOf(
+    mine,
+    { ...footprintOfRollout(unfinished, model), referenced: new Set(), needed: new Set() },
+    () => undefined,
+  );
 }
 
 /** Why the steps cannot be written even at once. */

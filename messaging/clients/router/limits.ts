@@ -135,6 +135,8 @@ export const routerLimits = {
   probationsMax: 3,
   /** A router that waits for its window looks at the clock at least this often. */
   windowLookMs: 10_000,
+  /** A program that has been unhealthy for this long, or for a shorter probation time, does not wait for its window. */
+  windowIllnessMs: 60_000,
   /** The pause before a router asks again whether a change has `--now`, if no controller has answered. */
   urgencyRetryMs: 5_000,
   /** Maximum number of versions of a config that wait for a verdict. Older ones are reported as skipped. */

@@ -1,5 +1,7 @@
 /** The names by which operators choose one of several rollouts. Pure. */
 
+import type { StagedRollout } from '../../wire/schemas/stages.js';
+
 interface Named {
   readonly id: string;
   readonly title: string;
@@ -19,4 +21,18 @@ export function nameAmong(rollout: Named, all: readonly Named[]): string {
 
 export function hasName(rollout: Named, name: string): boolean {
   return [rollout.id, shortIdOf(rollout), rollout.title, subjectOf(rollout)].includes(name);
+}
+
+/**
+ * The outcome to show. A success does not hide the failure of another rollout that ran beside it, unless that one's entity has had a
+ * later rollout.
+ * @param ended newest first
+ */
+export function lastOutcomeAmong(ended: readonly StagedRollout[]): StagedRollout | undefined {
+  const [last] = ended;
+  const hasFailedBeside = (each: StagedRollout): boolean =>
+    each.reason !== undefined &&
+    (each.endedAt ?? 0) > (last?.startedAt ?? 0) &&
+    ended.find((other) => subjectOf(other) === subjectOf(each)) === each;
+  return ended.find(hasFailedBeside) ?? last;
 }

@@ -20,13 +20,17 @@ export interface Footprint {
   readonly written: ReadonlyMap<string, boolean>;
   /** The entities to which the writes add a reference. */
   readonly referenced: ReadonlySet<string>;
+  /** The configs of routers that had none. A first config does not wait for new data, so it needs only that they exist. */
+  readonly needed: ReadonlySet<string>;
+  /** The entities that the writes create or delete. */
+  readonly transient: ReadonlySet<string>;
   /** By router, the config types whose data changes. */
   readonly types: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 /** The model may have some of the writes already. */
 export function footprintOf(writes: readonly PendingWrite[], model: FootprintModel): Footprint {
-  const [written, referenced] = [new Map<string, boolean>(), new Set<string>()];
+  const [written, referenced, needed] = [new Map<string, boolean>(), new Set<string>(), new Set<string>()];
   const types = new Map<string, Set<string>>();
   const typeOf = new Map<string, string | undefined>();
   for (const { kind, type, id, patch } of writes)
@@ -47,13 +51,15 @@ export function footprintOf(writes: readonly PendingWrite[], model: FootprintMod
     const had = configIdsOf((kind === 'router' && model.get(kind, id)) || { spec: {} });
     const references = type === 'created' ? (findKind(kind)?.references(spec) ?? []) : [];
     const added = configIdsOf({ spec }).filter((config) => changedConfigs?.includes(config) ?? !had.includes(config));
-    for (const each of [...references, ...added.map((id) => ({ kind: 'config', id }))]) referenced.add(entityKey(each));
+    for (const each of [...references, ...added.map((id) => ({ kind: 'config', id }))])
+      (kind === 'router' && had.length === 0 ? needed : referenced).add(entityKey(each));
     if (kind !== 'router') continue;
     const isWhole = type !== 'updated' || spec['disabled'] !== undefined;
     const assigned = spec['configs'] === undefined ? [] : (changedConfigs ?? [...had, ...added]);
     for (const config of isWhole ? [...had, ...added] : assigned) touch(id, config);
   }
-  return { written, referenced, types };
+  const transient = new Set(writes.filter(({ type }) => type !== 'updated').map(entityKey));
+  return { written, referenced, needed, transient, types };
 }
 
 /**
@@ -68,7 +74,9 @@ export function overlapOf(
   const isShared = ([key, isWhole]: readonly [string, boolean]): boolean =>
     other.referenced.has(key) || (other.written.has(key) && (isWhole || other.written.get(key) === true));
   const key =
-    one.written.entries().find(isShared)?.[0] ?? one.referenced.values().find((each) => other.written.has(each));
+    one.written.entries().find(isShared)?.[0] ??
+    one.referenced.values().find((each) => other.written.has(each)) ??
+    [...one.needed.intersection(other.transient), ...other.needed.intersection(one.transient)][0];
   if (key !== undefined) return `the ${key.replace('/', ' ')}`;
   for (const [router, types] of one.types) {
     const others = other.types.get(router);

@@ -262,6 +262,7 @@ export const apiVerbs = {
     changes: false,
     since: 8,
     params: z.object({
+      /** For one that has ended, also its name. */
       id: z.string().optional(),
       /** Set by the command that drives the rollout. The bake time runs only while such requests keep arriving. */
       drives: z.boolean().default(false),

@@ -11,7 +11,7 @@ import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
-import { patchFor } from '../../../messaging/wire/model/changed-configs.js';
+import { patchFor, setsOnly } from '../../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -63,6 +63,14 @@ export function commandOf({ type, kind, id, patch }: PlannedWrite, stamp: Stamp)
 function endingStages(command: EntityCommand): EntityCommand {
   if (command.type !== 'update' || command.kind !== 'config') return command;
   return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
+}
+
+/** Other changes may be waiting for a window that the rollout has written, so its undo leaves that in place. */
+function keepingWindow(command: EntityCommand): EntityCommand | [] {
+  if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec?.['window'] === undefined)
+    return command;
+  const patch = { ...command.patch, spec: withoutField(command.patch.spec, 'window') };
+  return setsOnly(patch) ? [] : { ...command, patch };
 }
 
 export class StageWrites {
@@ -183,6 +191,7 @@ export class StageWrites {
     // The staged data of a rollout that this one has replaced must not return.
     return commands
       .filter((command) => !this.#isRetired(subjectOf(command)))
+      .flatMap(keepingWindow)
       .map((command) => (subjectOf(command).spec?.['next'] == null ? command : endingStages(command)));
   }
 

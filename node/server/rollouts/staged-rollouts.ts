@@ -5,7 +5,7 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { endOfRollout } from '../../../messaging/rules/rollout/events.js';
-import { nameAmong } from '../../../messaging/rules/rollout/names.js';
+import { hasName, lastOutcomeAmong, nameAmong } from '../../../messaging/rules/rollout/names.js';
 import { overlapOf } from '../../../messaging/rules/rollout/overlap.js';
 import { overlapError, tooManyRolloutsError } from '../../../messaging/rules/rollout/report-verdict.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
@@ -24,7 +24,7 @@ import {
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import { failedChanges, lastEndedRollout, type ModelStore, policyOf } from '../../model/index.js';
+import { endedRollouts, failedChanges, type ModelStore, policyOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
 import { watchedByReplacement } from './cut-off.js';
 import { replacementOf } from './replacement.js';
@@ -57,7 +57,7 @@ export class StagedRollouts {
     const { model } = this.#storage;
     const all = this.#store.unfinished();
     const rollouts = all.map((rollout) => this.#summaryOf(rollout, all));
-    const last = lastEndedRollout(model);
+    const last = lastOutcomeAmong(endedRollouts(model));
     const isNewest = last !== undefined && all.every(({ startedAt }) => startedAt < (last.endedAt ?? 0));
     return {
       ...(rollouts.length > 0 && { rollout: rollouts[0], rollouts }),
@@ -174,10 +174,15 @@ export class StagedRollouts {
     const { model } = this.#storage;
     await readBarrier(leading.replica);
     await this.#store.loadPlans();
-    const id = params.id ?? (this.#store.unfinished()[0] ?? lastEndedRollout(model))?.id ?? '';
+    const { id: given } = params;
+    const id =
+      (given === undefined
+        ? (this.#store.unfinished()[0] ?? lastOutcomeAmong(endedRollouts(model)))
+        : (this.#store.find(given) ?? endedRollouts(model).find((each) => hasName(each, given)))
+      )?.id ?? '';
     const view = await this.#driverOf(id).view(leading, params);
     const all = this.#store.unfinished();
-    const name = view.rollout && all.length > 1 ? nameAmong(view.rollout, all) : undefined;
+    const name = view.rollout && (all.length > 1 || view.rollout.waiting) ? nameAmong(view.rollout, all) : undefined;
     return { ...view, rollout: view.rollout && { ...view.rollout, name, failures: failedChanges(model) } };
   }
 

@@ -79,7 +79,7 @@ test.serial('the commands need a name if there are several rollouts, and a new l
   t.regex(await world.ok('status'), /config web.*resume web.*config dns.*resume dns/s);
   for (const verb of ['resume', 'abort', 'promote --yes', 'status --watch'])
     await world.refused(`rollout ${verb}`, /several.*web.*dns/);
-  await world.refused('rollout abort mail', /no unfinished rollout mail/);
+  await world.refused('rollout abort mail', /no unfinished or recent rollout mail/);
   await world.cluster.kill(node);
   await eventually(async () => (await world.rollouts()).length === 2, { what: 'the next leader', timeoutMs });
   await world.ok('rollout abort web');

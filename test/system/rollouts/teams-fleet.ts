@@ -30,7 +30,7 @@ export async function startTeams(
   const loads: string[] = [];
   const running = new Map<string, string>();
   const clients = new Map<string, RouterClient>();
-  const folders = new Map(ids.map((id) => [id, temporaryDirectory(id)]));
+  const folders = new Map<string, string>();
   const world = {
     cluster,
     api: cluster.api,
@@ -55,7 +55,7 @@ export async function startTeams(
         cluster: cluster.name,
         servers: [cluster.natsUrl],
         id,
-        dataDirectory: folders.get(id) ?? '',
+        dataDirectory: folders.getOrInsertComputed(id, temporaryDirectory),
       });
       clients.set(id, router);
       for (const program of programs)

@@ -56,10 +56,11 @@ test.serial('a command goes as far as the open windows allow, and the leader doe
   await world.start('b');
   await setWindow(world, 'c', open);
   await world.awaitRuns('web', '1 2 2');
-  await eventually(async () => (await world.rollouts())[0]?.waiting?.[0]?.routers[0] === 'a', {
+  await eventually(async () => /waiting for a window, stage 3|undone/.test(await world.ok('rollout status')), {
     what: 'the last stage',
     timeoutMs,
   });
+  t.regex(await world.ok('rollout status'), /waiting for a window, stage 3/);
   await world.refused(
     `diff -f ${fleet(2, 1, [later, open, open])} --applyset all --routers`,
     /waits for its window, until/,
@@ -128,18 +129,23 @@ test.serial(
   },
 );
 
-test.serial('an undo within the probation, an unhealthy program and a disabled router do not wait', async (t) => {
+test.serial('an undo within the probation does not wait', async (t) => {
   const world = await startTeams(t, fleet(1, 1, [open, closed, closed]), { probationMs: 600_000 });
   await world.apply(fleet(2, 1, [open, closed, closed]), '--stages none');
   const change = await lastChange(world);
   await setWindow(world, 'a', closed);
   await world.ok(`model undo ${change} --yes`);
   t.is(world.runs('web'), '1 1 1');
+});
+
+test.serial('an unhealthy program and a disabled router do not wait', async (t) => {
+  const world = await startTeams(t, fleet(1, 1), { probationMs: 500 });
   await world.apply(fleet(3, 3), '--stages none');
   world.isHealthy = (id, program) => `${id} ${program}` !== 'b dns' || world.runs('dns').includes('3');
   await world.awaitRuns('dns', '1 3 1');
   await world.ok('model update router c --set disabled=true');
   await world.awaitRuns('web', '1 1 none');
+  t.is(world.runs('dns'), '1 3 none');
 });
 
 test.serial(
@@ -220,3 +226,63 @@ test.serial(
     t.is((await world.api.request('model.get', { kind: 'config', id: 'web' })).entity.version, 1);
   },
 );
+
+test.serial('an undo keeps the windows of its rollout, and a later success does not hide the failure', async (t) => {
+  const world = await startTeams(t, fleet(1, 1, []), { probationMs: 0 });
+  t.regex(await world.apply(fleet('sick', 1)), /Follow it: quorate rollout status --watch web /);
+  await world.apply(fleet('sick', 2), '--only dns.v1');
+  await setWindow(world, 'a', open);
+  await eventually(async () => (await world.rollouts()).every(({ name }) => name !== 'web'), {
+    what: 'the undo',
+    timeoutMs,
+  });
+  const { entities } = await world.api.request('model.list', { kind: 'router' });
+  t.deepEqual(
+    entities.map(({ spec }) => spec['window']),
+    [open, closed, closed],
+  );
+  await world.ok('rollout resume --now');
+  t.regex(await world.ok('rollout status dns'), /config dns.*completed/);
+  for (const name of ['web', '']) await world.refused(`rollout status --watch ${name}`, /rollout-failed/);
+  await world.refused('rollout status ntp', /no unfinished or recent rollout ntp/);
+});
+
+test.serial(
+  "--now hurries only the rollout of the same files, and names another team's change that it releases",
+  async (t) => {
+    const world = await startTeams(t, fleet(1, 1));
+    await world.apply(fleet(2, 1));
+    await world.apply(fleet(2, 2), '--now');
+    t.regex(
+      await world.apply(fleet(2, 2), '--now'),
+      /--now does not apply to the rollout of config web.*resume --now web/,
+    );
+    t.is(world.state(), '1 1 1 | 2 2 2');
+    const other = fileOf(configOf('web2', '3'), routerOf('a', 'web2, dns', `window: "${closed}"`));
+    t.regex(
+      await world.ok(`apply -f ${other} --stages none --now --dry-run`),
+      /also takes what the rollout of config web/,
+    );
+    await world.apply(fleet(2, 1), '--now');
+    t.is(world.state(), '1 1 1 | 1 1 1', 'the files of the waiting rollout also take dns back');
+    await world.apply(fleet(2, 1), '--now');
+    t.is(world.runs('web'), '2 2 2');
+  },
+);
+
+test.serial('a new shop gets the stable data at once, beside a rollout that waits', async (t) => {
+  const world = await startTeams(t, fleet(1, 1));
+  await world.apply(fleet(2, 1));
+  const waiting = await world.rollouts();
+  await world.start('d');
+  await world.ok(
+    `apply -f ${fleet(2, 1)} -f ${fileOf(routerOf('d', 'web, dns', `window: "${closed}"`))} --applyset all`,
+  );
+  t.deepEqual(world.loads.filter((each) => each.startsWith('d ')).sort(), ['d dns 1', 'd web 1']);
+  t.deepEqual(
+    (await world.rollouts()).map(({ id }) => id),
+    waiting.map(({ id }) => id),
+  );
+  await world.ok('rollout resume --now');
+  t.true(world.loads.includes('d web 2'));
+});

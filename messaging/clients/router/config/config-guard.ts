@@ -282,7 +282,18 @@ export class ConfigGuard {
     const isUndo = async () => (await this.#askAboutUndo())?.isUndo;
     const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
     const stable = passed.findLast((each) => this.#stable.includes(dataKeyOf(each)));
-    const call = { reason, revision: revisionOf(key), key, passed, good, stable, isUndo, previousData, mayHaveHarmed };
+    const circumstances = { mayHaveHarmed, isOutsideWindow: this.#options.window?.opensAt() !== undefined };
+    const call = {
+      reason,
+      revision: revisionOf(key),
+      key,
+      passed,
+      good,
+      stable,
+      isUndo,
+      previousData,
+      ...circumstances,
+    };
     const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
     const { calls, saveModel } = this.#options;
     const [failure] = await Promise.all([

@@ -62,6 +62,7 @@ export interface ApplyCall {
   readonly previousData?: unknown;
   /** Whether an earlier attempt at this data found the program healthy. If it is down now, this data is no fix. */
   readonly mayHaveHarmed?: boolean;
+  readonly isOutsideWindow?: boolean;
 }
 
 /** A handler whose result depends on more than the data: see variants.ts. It gets data with references, and reads only the files that it needs. */

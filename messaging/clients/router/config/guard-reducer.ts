@@ -47,7 +47,7 @@ import {
 } from './guard-state.js';
 import { withOriginalsHealth } from './originals.js';
 import { dataKeyOf, distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
-import { isPromptUndo, mustWait, withChangeNoted } from './window-rule.js';
+import { isPromptUndo, mustWait, withChangeNoted, withIllnessNoted } from './window-rule.js';
 import { type Relapse, relapseOf } from './withdrawn.js';
 
 /** Work that takes the guard out of the phase `idle`. */
@@ -145,7 +145,10 @@ export function want(
 /** Returns the verdict on the wanted data, if there is one. */
 export function plan(given: GuardState, context: GuardContext): Step {
   const { isDisabled } = context;
-  let state = { ...judgeRecovery(given, context), running: given.isOverwritten ? null : given.running };
+  let state = withIllnessNoted(
+    { ...judgeRecovery(given, context), running: given.isOverwritten ? null : given.running },
+    context,
+  );
   // A deleted router must stop whatever the consequences, so it has nothing to go back to.
   if (state.demand === 'deleted' || (state.record.good === null && state.wanted?.data === null))
     state = withGood(state, noConfig);

@@ -97,6 +97,7 @@ export interface GuardState {
   readonly health: RouterHealth | undefined;
   /** The health with hand-written files, until other data runs: see originals.ts. */
   readonly originalsHealth?: RouterHealth | undefined;
+  readonly illSinceMs?: number | undefined;
   readonly checkAtMs: number;
   /** Oldest first. Going back takes one step down this list, and finally reaches the last good data. */
   readonly probation: readonly Trial[];

@@ -1,5 +1,6 @@
 /** Outside its window, a healthy program keeps what it runs. This decides which data waits. Pure. */
 
+import { routerLimits as limits } from '../limits.js';
 import type { Content } from './config-store.js';
 import {
   baseOf,
@@ -12,8 +13,21 @@ import {
 import { dataKeyOf, hasSameData } from './variants.js';
 
 /** Whether no trial of the wanted data may begin now. Going back, a start and a disabled router need no trial. */
-export function mustWait(state: GuardState, { opensInMs = 0 }: GuardContext): boolean {
-  return opensInMs > 0 && state.record.isUrgent !== true && reportedHealth(state)?.healthy !== false;
+export function mustWait(state: GuardState, context: GuardContext): boolean {
+  return (context.opensInMs ?? 0) > 0 && state.record.isUrgent !== true && !needsCure(state, context);
+}
+
+/** A short illness, as after a reboot, is no reason for a change. An undo of the last one may be the cure, and goes at once. */
+function needsCure(state: GuardState, { nowMs, times }: GuardContext): boolean {
+  const { illSinceMs = nowMs, record, wanted } = state;
+  const isUndo = wanted !== null && record.changed?.from.includes(dataKeyOf(wanted.key)) === true;
+  const hasLasted = nowMs - illSinceMs >= Math.min(times.probationMs, limits.windowIllnessMs);
+  return reportedHealth(state)?.healthy === false && (isUndo || hasLasted);
+}
+
+export function withIllnessNoted(state: GuardState, { nowMs }: GuardContext): GuardState {
+  const illSinceMs = reportedHealth(state)?.healthy === false ? (state.illSinceMs ?? nowMs) : undefined;
+  return illSinceMs === state.illSinceMs ? state : { ...state, illSinceMs };
 }
 
 /** Whether the program waits with data that it has not tried. */

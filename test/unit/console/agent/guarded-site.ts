@@ -43,6 +43,7 @@ export class GuardedSite {
   needed: string | undefined;
   /** What somebody else does on the site while a command runs, once. */
   meanwhile: Partial<Record<string, () => void>> = {};
+  isOutsideWindow = false;
   rule: ApplyRule;
   ruleFiles: readonly string[] = [];
   #nowMs = 0;
@@ -145,6 +146,7 @@ export class GuardedSite {
     return new ConfigGuard({
       record,
       store: { disabled: false, save },
+      window: { opensAt: () => (this.isOutsideWindow ? Infinity : undefined) },
       calls: new HandlerCalls(handlerFor(managed), clock),
       clock,
       needsModel: false,

@@ -33,7 +33,8 @@ const table: readonly [title: string, one: Entity[], other: Entity[], shared?: s
   ['a reference and the data that it drops', [b('web2')], [config('dns1', 2)], 'the program for dns on b'],
   ['a reference and the data that it adds', [b('web3', 'dns1')], [config('web3', 2)], 'the config web3'],
   ['a new config and a reference to it', [config('dns3')], [b('web2', 'dns3')], 'the config dns3'],
-  ['a new router and the data of its config', [router('c', ['web3'])], [config('web3', 2)], 'the config web3'],
+  ['a new router and the data of its config', [router('c', ['dns1'])], [config('dns1', 2)]],
+  ['a new router and a new config that it uses', [router('c', ['dns3'])], [config('dns3')], 'the config dns3'],
   ['a reference and a tag of its router', [b('web3', 'dns1')], [router('b', ['web2', 'dns1'], 'lab')], 'the router b'],
   ['a tag and the data of a config', [router('b', ['web2', 'dns1'], 'lab')], [config('dns1', 2)]],
   [

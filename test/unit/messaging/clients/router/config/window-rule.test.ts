@@ -45,7 +45,7 @@ test('a router that cannot tell the time of its window waits until it can', asyn
 });
 
 const exceptions: Readonly<Record<string, (program: GuardedProgram) => unknown>> = {
-  'the program falls ill': (program) => program.sick.add('good'),
+  'the program stays ill': (program) => program.sick.add('good'),
   'an operator asks for it': (program) => program.guard.hurry(),
 };
 for (const [title, cause] of Object.entries(exceptions))
@@ -125,4 +125,26 @@ test('a router reports a wrong clock and an unknown zone, and notices a clock th
   ]);
   spec.window = '00:00-24:00 Europe/Atlantis';
   t.deepEqual([keeper.report().lacksZone, keeper.opensAt()], [true, null]);
+});
+
+test('illnesses of less than a minute bring no change forward', async (t) => {
+  const program = await closedProgram();
+  await program.want('new');
+  for (let times = 0; times < 3; times += 1) {
+    program.sick.add('good');
+    await program.pass(50_000);
+    program.sick.delete('good');
+    await program.pass(10_000);
+  }
+  t.deepEqual(program.calls, []);
+});
+
+test('an ill program takes the undo of its last change at once', async (t) => {
+  const program = await settledProgram();
+  await program.want('new', 2 * minuteMs);
+  close(program);
+  program.sick.add('new');
+  await program.pass(10_000);
+  await program.want('good');
+  t.deepEqual(program.calls, ['new', 'good']);
 });
