@@ -99,11 +99,11 @@ export function factsOf(
     });
     const wait = windowVerdictOf(participant, verdicts);
     const waitedAtMs = watch.windows.waitedAtMs(id);
-    const isBaked =
-      rollout.waiting &&
+    const isBakedNow =
+      rollout.waiting !== undefined &&
       nowMs - waitedAtMs > rollout.bakeMs &&
       verdicts.every(({ state }) => state === 'applied' || state === 'received');
-    if (seen && (wait || isBaked)) watch.forgive(seen);
+    if (seen && (watch.windows.hasBaked(id, isBakedNow) || wait)) watch.forgive(seen);
     return views.map((given, place) => {
       const { key, applied } = given;
       const own = seen && { ...seen, applied };

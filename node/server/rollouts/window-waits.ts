@@ -19,6 +19,7 @@ export class WindowWaits {
   readonly #waiting = new Set<string>();
   /** The programs that were ill while their router waited. */
   readonly #ill = new Set<string>();
+  readonly #baked = new Set<string>();
   #hasOpened = false;
 
   /**
@@ -40,6 +41,12 @@ export class WindowWaits {
   /** The time at which the router was last seen to wait. */
   waitedAtMs(router: string): number {
     return this.#lastAtMs.get(router) ?? -Infinity;
+  }
+
+  /** Whether the router has had its bake time while the stage waited. After a restart, its report does not show that at once. */
+  hasBaked(router: string, isSeenSo: boolean): boolean {
+    if (isSeenSo) this.#baked.add(router);
+    return this.#baked.has(router);
   }
 
   /** Whether a router has stopped waiting since the last call, and needs its own bake time. */

@@ -149,6 +149,7 @@ const stateAfter = { complete: 'completed', undo: 'undone', halt: 'running' } as
 
 function verdictOf({ applied }: Progress, type: string): RouterVerdict {
   const [rejection, waiting] = [applied?.rejected[0], programOf(applied, type)?.waiting];
+  if (applied?.position === null) return { state: 'pending' };
   if (rejection !== undefined) return { state: 'rejected', rejection, final: true };
   return waiting ? { state: 'waiting', until: waiting.until, types: [type] } : { state: 'applied' };
 }

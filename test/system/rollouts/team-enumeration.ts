@@ -48,6 +48,8 @@ class Shops implements PlayedFleet {
   readonly #given = new Map<string, number | null>();
   readonly #ended: Progress['ended'][];
   areClosedOff = false;
+  /** A router that has just restarted has yet to apply anything. */
+  areStarting = false;
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -98,7 +100,13 @@ class Shops implements PlayedFleet {
         health: { healthy: !harms.some(({ by, kind }) => kind === (by === type ? 'ill' : 'other')) },
       }));
       const applied = readReport({
-        ...{ position: written, rejected, rejectedCount: rejected.length, configTypes: types, ...healthOfRules(rules) },
+        ...{
+          position: window && this.areStarting ? null : written,
+          rejected,
+          rejectedCount: rejected.length,
+          configTypes: types,
+          ...healthOfRules(rules),
+        },
         window: { waiting: waiting.map((type) => ({ types: [type], position: null, until })) },
       });
       const presence = isDead() || (window && this.areClosedOff) ? 'offline' : 'online';
@@ -166,7 +174,13 @@ function play(scene: Scene, changes: readonly PlayedChange[]): string[] {
     if (until - nowMs < 10 * bakeMs || until === Infinity) continue;
     if (shops.hasJustApplied(nowMs)) continue;
     if (scene.disturbance === 'new leader in the wait') changeLeader(nowMs);
-    if (scene.disturbance === 'restarts') shops.endSessions('restarted');
+    if (scene.disturbance === 'restarts') {
+      look(nowMs);
+      shops.endSessions('restarted');
+      shops.areStarting = true;
+      look(nowMs);
+      shops.areStarting = false;
+    }
     if (scene.disturbance === 'switched off') shops.endSessions('offline');
     shops.areClosedOff = scene.disturbance === 'switched off';
     for (const minutes of [0, 1, 3, 4]) look(nowMs + minutes * bakeMs);

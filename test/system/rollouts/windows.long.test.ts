@@ -43,17 +43,21 @@ test.serial('a command goes as far as the open windows allow, and the leader doe
     stages.slice(1).map(({ beginsAt }: { beginsAt: number }) => clock(0, beginsAt)),
     [clock(180), clock(360)],
   );
-  const said = await world.apply(fleet(2, 1, windows), '--stages 1,2 --wait-timeout 1s');
+  const said = await world.apply(fleet(2, 1, windows), '--stages 1,2 --wait-timeout 3s --bake 3s');
   t.regex(said, /stage 2 can begin at.*waiting for a window: c until \d{4}.*continues on the leader/);
   t.is(world.runs('web'), '1 2 1');
   t.regex(await world.ok('status'), /waits for a window \(c until/);
   t.regex(await world.ok('routers configs'), /not yet received/);
-  t.regex(await world.apply(fleet(2, 1, windows), '--wait-timeout 1s'), /waiting for a window: c/);
+  t.regex(await world.apply(fleet(2, 1, windows), '--wait-timeout 3s'), /waiting for a window: c/);
   await world.refused(`diff -f ${fleet(2, 1, windows)} --applyset all --routers`, /web/);
 
   // While the stage waits, neither a restart nor the timeout fails it.
   await world.start('c');
   await world.start('b');
+  await eventually(async () => (await world.api.request('rollout.get', {})).progress?.routers.counts.applied === 1, {
+    what: 'the leader to see both again',
+    timeoutMs,
+  });
   await setWindow(world, 'c', open);
   await world.awaitRuns('web', '1 2 2');
   await eventually(async () => /waiting for a window, stage 3|undone/.test(await world.ok('rollout status')), {
@@ -61,10 +65,12 @@ test.serial('a command goes as far as the open windows allow, and the leader doe
     timeoutMs,
   });
   t.regex(await world.ok('rollout status'), /waiting for a window, stage 3/);
-  await world.refused(
-    `diff -f ${fleet(2, 1, [later, open, open])} --applyset all --routers`,
-    /waits for its window, until/,
-  );
+  const diff = () => world.quorate(`diff -f ${fleet(2, 1, [later, open, open])} --applyset all --routers`);
+  await eventually(async () => /waits for its window, until/.test((await diff()).stdout), {
+    what: 'the report',
+    timeoutMs,
+  });
+  t.like(await diff(), { code: 1 });
   await world.apply(fleet(2, 1, [open, open, open]));
   await hasEnded(world);
   await world.ok(`diff -f ${fleet(2, 1, [open, open, open])} --applyset all --routers`);
