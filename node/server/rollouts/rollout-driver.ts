@@ -1,6 +1,5 @@
 /** Takes the steps of one rollout. Its requests run one at a time, so that a retry does not compete with its first attempt. */
 
-import { type Footprint, footprintOf } from '../../../messaging/rules/rollout/overlap.js';
 import {
   isRefusedWrite,
   promotionRefusal,
@@ -19,19 +18,17 @@ import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
-  hasStagePassed,
   isPaused,
   isReturning,
   isUnfinished,
-  type RolloutPlan,
   type RolloutView,
   type StagedRollout,
 } from '../../../messaging/wire/schemas/stages.js';
 import { readBarrier, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import { failedChanges, type ModelStore, policyOf, routersOf, writerOf } from '../../model/index.js';
+import { failedChanges, type ModelStore, policyOf, writerOf } from '../../model/index.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart } from './cut-off.js';
-import { mayHaveHarmed, type Neighbour } from './foreign-harm.js';
+import type { Neighbours } from './neighbours.js';
 import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -59,8 +56,7 @@ export interface DriverDeps {
   readonly store: RolloutStore;
   /** Orders the decisions that depend on other rollouts. */
   readonly shared: SerialQueue;
-  /** The drivers of all rollouts that this leader knows, also of some that have ended. */
-  readonly all: () => Iterable<RolloutDriver>;
+  readonly neighbours: Neighbours;
 }
 
 const driversMax = 16;
@@ -79,8 +75,6 @@ export class RolloutDriver {
   /** When this leader first saw the rollout. */
   #seen = { term: 0, atMs: 0 };
   #requests = 0;
-  #footprint: Footprint | undefined;
-  #asNeighbour: Neighbour | undefined;
 
   constructor(id: string, deps: DriverDeps) {
     this.id = id;
@@ -207,43 +201,17 @@ export class RolloutDriver {
     return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
 
-  #neighbours(own: StagedRollout): readonly Neighbour[] {
-    return [...this.#deps.all()].flatMap((other) => {
-      const rollout = other === this ? undefined : this.#store.find(other.id);
-      if (rollout === undefined || !mayHaveHarmed(rollout, own, this.#clock.now())) return [];
-      return isUnfinished(rollout) ? other.#describe(rollout) : (other.#asNeighbour ?? []);
-    });
-  }
-
-  #describe(rollout: StagedRollout): Neighbour {
-    if (this.#asNeighbour?.rollout.revision === rollout.revision) return this.#asNeighbour;
-    const { stages, writes } = this.#store.planOf(rollout);
-    this.#footprint ??= footprintIn(this.#storage.model, writes);
-    const [{ types }, reached] = [this.#footprint, new Set(stages.slice(0, rollout.stage).flat())];
-    this.#asNeighbour = { rollout, typesOn: (router) => (reached.has(router) ? types.get(router) : undefined) };
-    return this.#asNeighbour;
-  }
-
-  /** The rollout whose stage must pass before this step, because `spread` holds across rollouts. */
-  #holderOf({ policy }: LeaderContext, rollout: StagedRollout, step: RolloutStep): StagedRollout | undefined {
-    const added = this.#isBound(rollout) ? this.#routersAddedBy(step, rollout) : [];
-    const tested = new Map<string, StagedRollout>();
-    for (const driver of added.length === 0 ? [] : this.#deps.all()) {
-      const other = driver === this ? undefined : this.#store.find(driver.id);
-      if (other?.state !== 'running' || hasStagePassed(other) || other.heldBy || !driver.isDriven(other)) continue;
-      for (const router of this.#store.planOf(other).stages[other.stage - 1] ?? []) tested.set(router, other);
-    }
-    return tested.size === 0 ? undefined : tested.get(policy.spreadConflict(added, tested) ?? '');
-  }
-
   /** Takes a step unless another rollout holds it. Only one rollout at a time decides that, and records its new routers. */
   async #takeUnlessHeld(leading: LeaderContext, rollout: StagedRollout, step: RolloutStep): Promise<boolean> {
-    if (this.#routersAddedBy(step, rollout).length === 0) {
+    const added = this.#routersAddedBy(step, rollout);
+    if (added.length === 0) {
       await this.#take(leading, rollout, step);
       return true;
     }
     const begun = await this.#deps.shared.run(async () => {
-      const holder = this.#holderOf(leading, rollout, step);
+      const holder = this.#isBound(rollout)
+        ? this.#deps.neighbours.holderOf(rollout, added, leading.policy)
+        : undefined;
       if (holder === undefined) return this.#withRoutersOf(leading, rollout, step);
       // No command waits for a window.
       const drive = holder.waiting && rollout.drive ? { ...rollout.drive, detach: true } : rollout.drive;
@@ -450,7 +418,7 @@ export class RolloutDriver {
       { ...rollout, stage: rollout.written },
       this.#store.planOf(rollout),
       false,
-      this.#neighbours(rollout),
+      this.#deps.neighbours.of(rollout),
     );
     const refusal = promotionRefusal({ rollout, progress });
     if (refusal !== null) throw refusal;
@@ -512,7 +480,7 @@ export class RolloutDriver {
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {
     const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
     return isWritten
-      ? this.#judge.judge(leading, rollout, this.#store.planOf(rollout), drives, this.#neighbours(rollout))
+      ? this.#judge.judge(leading, rollout, this.#store.planOf(rollout), drives, this.#deps.neighbours.of(rollout))
       : null;
   }
 
@@ -545,13 +513,6 @@ export class RolloutDriver {
       )
       .finally(() => (this.#requests -= 1));
   }
-}
-
-export function footprintIn(model: ModelStore, writes: RolloutPlan['writes']): Footprint {
-  return footprintOf(writes, {
-    get: (kind, id) => model.get(kind, id),
-    usersOf: (id) => routersOf(model, { kind: 'config', id }),
-  });
 }
 
 function stepKeyOf({ replica }: LeaderContext, { id, revision }: StagedRollout): string {

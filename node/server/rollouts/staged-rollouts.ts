@@ -6,8 +6,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { endOfRollout } from '../../../messaging/rules/rollout/events.js';
 import { hasName, lastOutcomeAmong, nameAmong } from '../../../messaging/rules/rollout/names.js';
-import { overlapOf } from '../../../messaging/rules/rollout/overlap.js';
-import { overlapError, tooManyRolloutsError } from '../../../messaging/rules/rollout/report-verdict.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import type { ApiParsedParams } from '../../../messaging/wire/schemas/api.js';
@@ -19,7 +17,6 @@ import {
   type RolloutSummary,
   type RolloutView,
   type StagedRollout,
-  unfinishedMax,
 } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { readBarrier } from '../../member/callers/requests.js';
@@ -27,8 +24,9 @@ import type { Clock } from '../../member/clock.js';
 import { endedRollouts, failedChanges, type ModelStore, policyOf } from '../../model/index.js';
 import type { EventPublisher } from '../publish/events.js';
 import { watchedByReplacement } from './cut-off.js';
+import { Neighbours } from './neighbours.js';
 import { replacementOf } from './replacement.js';
-import { footprintIn, type LeaderContext, RolloutDriver } from './rollout-driver.js';
+import { type LeaderContext, RolloutDriver } from './rollout-driver.js';
 import { RolloutStore } from './rollout-store.js';
 import { commandOf } from './stage-writes.js';
 
@@ -46,11 +44,14 @@ export class StagedRollouts {
   readonly #clock: Clock;
   readonly #drivers = new Map<string, RolloutDriver>();
   readonly #shared = new SerialQueue();
+  readonly #neighbours: Neighbours;
 
   constructor({ storage, clock, events }: Deps) {
     this.#store = new RolloutStore(storage, events);
     this.#storage = storage;
     this.#clock = clock;
+    const isDriven = (rollout: StagedRollout) => this.#driverOf(rollout.id).isDriven(rollout);
+    this.#neighbours = new Neighbours({ storage, clock, store: this.#store, isDriven });
   }
 
   summary(): Pick<NodeStatus, 'rollout' | 'rollouts' | 'lastRollout' | 'rolloutPolicy'> {
@@ -117,7 +118,7 @@ export class StagedRollouts {
     await this.#store.refuseUsedId(given.id);
     const former = this.#driverOf(replaces ?? given.id);
     const stalled = former.stalled(leading);
-    this.#refuseOverlap(leading, plan, stalled?.rollout.id);
+    this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
     const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
     const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
@@ -146,20 +147,6 @@ export class StagedRollouts {
     );
     this.#driverOf(rollout.id).begin(leading, rollout);
     return rollout;
-  }
-
-  /** @throws QuorateError `rollout-running` */
-  #refuseOverlap({ reports }: LeaderContext, { writes }: RolloutPlan, replaced: string | undefined): void {
-    const { model } = this.#storage;
-    const others = this.#store.unfinished().filter(({ id }) => id !== replaced);
-    if (others.length === 0) return;
-    if (others.length >= unfinishedMax) throw tooManyRolloutsError();
-    const own = footprintIn(model, writes);
-    const applied = new Map(Array.from(reports.progress(), (each) => [each.id, each.applied]));
-    for (const other of others) {
-      const shared = overlapOf(own, footprintIn(model, this.#store.planOf(other).writes), (id) => applied.get(id));
-      if (shared !== undefined) throw overlapError(other, shared);
-    }
   }
 
   advance(leading: LeaderContext, params: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
@@ -196,14 +183,12 @@ export class StagedRollouts {
     return this.#drivers.getOrInsertComputed(id, () => {
       for (const driver of this.#drivers.values())
         if (driver.isIdle && this.#store.find(driver.id) === undefined) this.#drivers.delete(driver.id);
-      const all = () =>
-        new Set([...this.#store.unfinished().map(({ id }) => this.#driverOf(id)), ...this.#drivers.values()]);
       return new RolloutDriver(id, {
         storage: this.#storage,
         clock: this.#clock,
         store: this.#store,
         shared: this.#shared,
-        all,
+        neighbours: this.#neighbours,
       });
     });
   }

@@ -150,7 +150,7 @@ function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   if (applied === undefined) return row('received', 'does not report what it applies');
   if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
   const wait = applied.window?.waiting?.find((each) => !hasReached(each.position, rollout.position));
-  if (wait && rollout.counts.waiting) return row('waiting', `for its window, until ${openingText(wait.until)}`);
+  if (wait && rollout.counts.waiting) return row('waiting', `until ${openingText(wait.until)}`);
   // The leader names only the first rejecting routers, and its answer may be older than this router's report.
   const isCut = rollout.counts.rejected > rollout.rejections.length;
   const own = applied.rejected.find(
