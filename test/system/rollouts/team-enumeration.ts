@@ -68,6 +68,10 @@ class Shops implements PlayedFleet {
     return this.#given.get(`${type} ${id}`) ?? Infinity;
   }
 
+  isBaking(type: string, id: string, nowMs: number): boolean {
+    return Math.abs(nowMs - this.appliedAt(type, id)) < bakeMs;
+  }
+
   /** A router that goes away so soon after a change may have died of it. */
   hasJustApplied(nowMs: number): boolean {
     return this.#given.values().some((at) => at !== null && nowMs - at <= 1.5 * bakeMs);
@@ -151,13 +155,16 @@ function play(scene: Scene, changes: readonly PlayedChange[]): string[] {
   const look = (nowMs: number): number =>
     Math.min(
       ...all.map((rollout) => {
-        const { passed } = rollout.record;
+        const { passed, waiting, stage } = rollout.record;
         const reached = shops.reports(nowMs).filter(({ id }) => rollout.reached.has(id));
         const isEarly = reached.some(
           ({ id, presence }) => presence === 'online' && nowMs - shops.appliedAt(rollout.type, id) < bakeMs,
         );
         const harms = reached.flatMap(({ id }) => shops.harmsOn(id));
         const waitMs = rollout.look(nowMs, all);
+        const isBaking = rollout.plan.stages[stage - 1]?.some((id) => shops.isBaking(rollout.type, id, nowMs));
+        if (!waiting && rollout.record.waiting && rollout.record.stage === stage && isBaking)
+          broken.add('the command stays for the bake time of the routers that have changed');
         if (rollout.record.passed === passed) return waitMs;
         if (isEarly) broken.add('a stage passes once each online router has run the change for the bake time');
         if (harms.some(({ by, kind }) => kind !== 'offline' || by === rollout.type))

@@ -37,4 +37,7 @@ for (const [title, isOutsideWindow, meanwhile, stays = false] of table)
       [readFileSync(site.at('etc/main'), 'utf8'), site.calls.includes('reload'), site.drift.length],
       stays ? ['by hand', false, 1] : ['from git', true, 0],
     );
+    site.isOutsideWindow = false;
+    await site.pass(20_000);
+    t.is(readFileSync(site.at('etc/main'), 'utf8'), 'from git');
   });

@@ -148,3 +148,36 @@ test('an ill program takes the undo of its last change at once', async (t) => {
   await program.want('good');
   t.deepEqual(program.calls, ['new', 'good']);
 });
+
+test('a change does not begin if the window closes during the check before it', async (t) => {
+  const program = await settledProgram();
+  await program.want('new', 0);
+  const check = program.guard.next();
+  close(program);
+  await check?.run();
+  await program.pass(minuteMs);
+  t.deepEqual(program.calls, []);
+});
+
+test('a router that was off since its probation runs that data again, and a late undo waits', async (t) => {
+  const program = await settledProgram();
+  await program.want('new');
+  close(program);
+  await program.crash();
+  program.clock.advance(2 * minuteMs);
+  await program.want('good', minuteMs);
+  t.deepEqual(program.calls, ['new', 'new']);
+});
+
+test('a changed template waits, also if the data has come with --now', async (t) => {
+  const program = await settledProgram({ renders: true });
+  close(program);
+  program.isNow = true;
+  await program.want('urgent', 2 * minuteMs);
+  [program.isNow, program.template] = [false, 'other'];
+  await program.crash();
+  await program.want('urgent', minuteMs);
+  t.false(program.calls.includes('other'));
+  await program.pass(20 * minuteMs);
+  t.is(program.calls.at(-1), 'other');
+});
