@@ -128,7 +128,7 @@ const openings = new Map<string, number>();
 const opensAt = (window: string | undefined, at: number): number =>
   openings.getOrInsertComputed(`${window} ${at}`, () => nextChances(at)(window));
 
-function changesOf(given: Scene['windows']): readonly PlayedChange[] {
+function changesOf(given: Scene['windows'], stages: string): readonly PlayedChange[] {
   const configOf = (type: string, port: number) => entity('config', type, { type, data: { port } });
   const routers = given.map((window, at) =>
     entity('router', String(at), { configs: types, ...(window && { window }) }),
@@ -139,7 +139,7 @@ function changesOf(given: Scene['windows']): readonly PlayedChange[] {
     const planned = planWithinPolicy({
       ...changeOf(before, [configOf(type, 2)]),
       routers: routers.map(({ id }) => able(id, { applied })),
-      ...{ policy: null, sizes: parseStages('1,2') ?? [], bakeMs, at: startAt },
+      ...{ policy: null, sizes: parseStages(stages) ?? [], bakeMs, at: startAt },
     });
     if (planned === null) throw new Error('the change has no stages');
     return { type, model: modelOf(before), plan: planned.plan };
@@ -228,11 +228,12 @@ function scenesOf(windows: Scene['windows']): readonly Scene[] {
 }
 
 export const teamsKeepPromises = test.macro({
-  title: (_title, size: number) => `two rollouts keep their promises on each fleet of ${size} with windows`,
-  exec(t, size: number) {
+  title: (_title, size: number, stages: string) =>
+    `with the stages ${stages}, two rollouts keep their promises on fleets of ${size} with windows`,
+  exec(t, size: number, stages: string) {
     const fleets = size < 3 ? fleetsOf(size) : sampleOf(fleetsOf(size), 4);
     const broken = fleets.flatMap((fleet) => {
-      const changes = changesOf(fleet);
+      const changes = changesOf(fleet, stages);
       return scenesOf(fleet).flatMap((scene) =>
         play(scene, changes).map((each) => `${each}: ${JSON.stringify(scene)}`),
       );

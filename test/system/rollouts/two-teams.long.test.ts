@@ -2,4 +2,5 @@
 import test from 'ava';
 import { teamsKeepPromises } from './team-enumeration.js';
 
-for (const size of [1, 2, 3]) test(teamsKeepPromises, size);
+for (const size of [1, 2, 3]) test(teamsKeepPromises, size, '1');
+test(teamsKeepPromises, 3, '1,2');
