@@ -20,6 +20,7 @@ const programs = {
     'fan-out': { file: 'dist/test/bench/fan-out.js' },
     wait: { file: 'dist/test/bench/wait.js' },
     rollout: { file: 'dist/test/bench/rollout.js' },
+    teams: { file: 'dist/test/bench/teams.js' },
     configs: { file: 'dist/test/bench/configs.js' },
     folders: { file: 'dist/test/bench/folders/main.js' },
     reading: { file: 'dist/test/bench/reading.js' },

@@ -105,8 +105,8 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
       if (phase === 'disconnected') disconnected.add(client);
     });
     if (settings.reports) client.onApply(() => {});
-    if (settings.configType !== undefined)
-      client.onConfig(settings.configType, { apply: () => {}, health: () => true });
+    for (const type of [settings.configType ?? []].flat())
+      client.onConfig(type, { apply: () => {}, health: () => true });
   }
 }
 

@@ -23,7 +23,7 @@ export interface FleetSettings {
   readonly scope: 'whole' | 'own';
   readonly directory: string;
   readonly reports: boolean;
-  readonly configType: string | undefined;
+  readonly configType: string | readonly string[] | undefined;
   readonly keepaliveMs: number | undefined;
 }
 
@@ -83,7 +83,7 @@ export interface FleetOptions {
   /** Whether the routers apply each change immediately and report that they have applied it. Default false. */
   readonly reports?: boolean;
   /** The type of config that the routers take through `onConfig`. They apply it immediately, and are healthy. */
-  readonly configType?: string;
+  readonly configType?: string | readonly string[];
   readonly keepaliveMs?: number;
   readonly mix?: FleetMix | undefined;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
