@@ -67,7 +67,7 @@ async function prepareApply(
     readers: await prepareFiles(client, held, manifests),
     enrolled: given.prune ? await enrolledRouters(client) : undefined,
   });
-  const { view, leftTo, ...files } = await besideRollouts(context, state, {
+  const { view, shown, leftTo, ...files } = await besideRollouts(context, state, {
     whole,
     manifests,
     held: held.entities,
@@ -93,7 +93,7 @@ async function prepareApply(
     preview: (writePlan) =>
       showOnly(
         context,
-        view,
+        shown,
         ['', ...rolloutNotices(writePlan), 'Nothing was changed (--dry-run).'].join(' '),
         writePlan,
         { leftTo },
@@ -113,6 +113,10 @@ async function prepareApply(
       const position = await carryOut(context, client, writes, command);
       if (!out.json) out.print(outcomeLine(context, view, position, waits));
       const routers = await awaitRouters(position);
+      if (given.now && position === null && routers?.counts.waiting)
+        out.warn(
+          '--now has no effect, because the files change nothing. `quorate routers retry ID` applies all that waits on one router',
+        );
       if (out.json)
         out.printJson({
           ...view.json(),

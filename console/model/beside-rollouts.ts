@@ -28,13 +28,20 @@ interface Planned {
 
 export async function besideRollouts(context: CommandContext, state: RolloutState, planned: Planned) {
   const { whole, manifests, held, before, aborted } = planned;
-  if (state.unfinished.length + aborted.length === 0) return { view: whole, standings: [] };
+  if (state.unfinished.length + aborted.length === 0) return { view: whole, shown: whole, standings: [] };
   const wanted = wantedModel(whole, manifests, held);
   const standings = state.unfinished.map((each) => standingOf(each, wanted));
   const replaced = state.isOverride ? undefined : await replacedBy(state, planned, standings);
   const staying = standings.filter((each) => each !== replaced);
   const undone = aborted.map((each) => standingOf(each, wanted));
-  const plan = withoutDelivered(whole.plan, before, staying, undone);
+  // One rollout replaces one other, so the command runs again for each further one.
+  const next = staying.filter((each) => replaced !== undefined && isReplaceable(each) && each.contradicted.length > 0);
+  const plan = withoutDelivered(
+    whole.plan,
+    before,
+    staying.map((each) => (next.includes(each) ? leftAlone(each) : each)),
+    undone,
+  );
   const { out } = context;
   for (const note of plan.notes.slice(whole.plan.notes.length)) out.warn(clean(note));
   const countIn = ({ delivered }: Standing): number =>
@@ -53,13 +60,35 @@ export async function besideRollouts(context: CommandContext, state: RolloutStat
     if (how === undefined) out.note(`${what[0]?.toUpperCase()}${what.slice(1)}.`);
     else out.warn(`${what}, which ${how}. Continue it with \`${rolloutCommand(context, 'resume', rollout)}\``);
   }
+  for (const { unfinished } of next)
+    out.warn(clean(`the files also replace the rollout of ${unfinished.rollout.title}, with a rollout of its own`));
   const leftTo = delivering.map(({ unfinished: { rollout } }) => ({ id: rollout.id, title: rollout.title }));
+  const view = plan === whole.plan ? whole : new PlanView(plan, before);
   return {
-    view: plan === whole.plan ? whole : new PlanView(plan, before),
-    standings,
+    view,
+    shown:
+      next.length === 0
+        ? view
+        : new PlanView(
+            withoutDelivered(
+              whole.plan,
+              before,
+              staying.filter((each) => !next.includes(each)),
+            ),
+            before,
+          ),
+    isPartial: next.length > 0,
+    standings: standings.map((each) => (next.includes(each) ? leftAlone(each) : each)),
     replaced: replaced?.unfinished,
     leftTo: leftTo.length > 0 ? leftTo : undefined,
   };
+}
+
+const isReplaceable = ({ unfinished, isCovered }: Standing): boolean => unfinished.stalled !== undefined && isCovered;
+
+function leftAlone(standing: Standing): Standing {
+  const rest = standing.contradicted.map((key) => [key, 'whole'] as const);
+  return { ...standing, delivered: new Map([...standing.delivered, ...rest]), contradicted: [] };
 }
 
 /**
@@ -67,7 +96,7 @@ export async function besideRollouts(context: CommandContext, state: RolloutStat
  * waits for an approval, which the replacement would skip.
  */
 async function replacedBy({ client }: RolloutState, { whole, before }: Planned, standings: readonly Standing[]) {
-  const stalled = standings.filter(({ unfinished, isCovered }) => unfinished.stalled && isCovered);
+  const stalled = standings.filter(isReplaceable);
   const contradicted = stalled.find((each) => each.contradicted.length > 0);
   const unapproved = stalled.filter(({ unfinished }) => !isPaused(unfinished.rollout));
   if (contradicted !== undefined || unapproved.length === 0) return contradicted;

@@ -8,7 +8,6 @@ import { adminTags, deployRefusal, mayEnable } from '../../messaging/rules/regis
 import { overlapError } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { parseStages } from '../../messaging/rules/rollout/stage-sizes.js';
-import { ignoredWindowError, ignoresWindow } from '../../messaging/rules/rollout/windows.js';
 import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { afterWrites } from '../../messaging/rules/rollout-policy/pending-writes.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
@@ -16,33 +15,21 @@ import { formatCount, plural } from '../../messaging/util/words.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
-import { windowsOf } from '../../messaging/wire/kinds/window.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { entityRules } from '../entity-rules.js';
 import { readPlainReaders } from '../model-access/plain-readers.js';
 import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
-import { affectsRouters, type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
+import { affectsRouters, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
-import { sharedPart } from '../rollout/plan/in-the-way.js';
-import type { Delivery, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
 import { handEditWarnings } from './hand-edits.js';
-import type { Author, IntendedWrite, Intent } from './intent.js';
+import type { Facts, Findings, IntendedWrite } from './intent.js';
 import { holdsKey, type KeyWrite, privateKeyFindings } from './private-keys.js';
 import { formatRefusals, hasNewFormat } from './schema-formats.js';
-
-interface Facts {
-  readonly state: RolloutState;
-  readonly intent: Intent;
-  readonly change: Change;
-  readonly delivery: Delivery;
-  readonly author: Author;
-}
-
-type Findings = readonly (string | QuorateError)[];
+import { hasWindow, windowFindings } from './window-checks.js';
 
 interface Check {
   /** Whether creating this entity can give a finding. If no check says so, `create` and `import` read nothing for the checks. */
@@ -53,8 +40,6 @@ interface Check {
 const never = (): boolean => false;
 const isTaggedRouter = ({ kind, patch }: IntendedWrite): boolean =>
   kind === 'router' && Object.keys(patch.tags ?? {}).length > 0;
-const hasWindow = ({ kind, type, patch }: IntendedWrite): boolean =>
-  kind === 'router' && type !== 'deleted' && patch.spec?.['window'] != null;
 const isLarge = ({ kind, patch }: IntendedWrite): boolean => hasLargeData(kind, patch.spec);
 const hasUnquotedData = ({ kind, unquoted = [] }: IntendedWrite): boolean => kind === 'config' && unquoted.length > 0;
 
@@ -63,10 +48,7 @@ export const writeChecks = {
   'pending-rollout': { concernsNew: never, run: pendingRollout },
   'large-data': { concernsNew: isLarge, run: largeData },
   'plain-readers': { concernsNew: never, run: plainReaders },
-  windows: {
-    concernsNew: hasWindow,
-    run: async (facts) => [...(await windows(facts)), ...(await hurriedRollouts(facts))],
-  },
+  windows: { concernsNew: hasWindow, run: windowFindings },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
   delivery: {
     concernsNew: affectsRouters,
@@ -124,29 +106,6 @@ async function plainReaders({ state: { client, leader }, change: { steps, before
   if (steps.length === 0 || !after.some((entity) => referencesOf(entity).length > 0)) return [];
   const { routers } = await readPlainReaders(client, leader);
   return [plainReaderRefusal(before, after, (id) => routers.has(id)) ?? []].flat();
-}
-
-/** Refuses a window before the first write, because the leader would refuse it halfway. */
-async function windows({ state: { client, leader }, intent }: Facts): Promise<Findings> {
-  const ids = new Set(intent.writes.filter(hasWindow).map(({ id }) => id));
-  if (ids.size === 0) return [];
-  if (!leader.gates.includes('windows')) return [new QuorateError('gate-closed', 'windows are not enabled yet')];
-  const suspects = (await allRouters(client)).filter((view) => ids.has(view.id) && ignoresWindow(view));
-  const held = routersById(suspects.length > 0 ? await allOfKind(client, 'router') : []);
-  const ignoring = suspects.flatMap(({ id }) => (windowsOf(held.get(id)) ? [] : id));
-  return ignoring.length > 0 ? [ignoredWindowError(ignoring)] : [];
-}
-
-/** A program that takes a change with `--now` takes all its newest data. */
-async function hurriedRollouts({ state, intent, change, author }: Facts): Promise<Findings> {
-  const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
-  const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
-  return waiting.flatMap((each) => {
-    const shared = routers && sharedPart(each, change, routers);
-    return shared
-      ? `with --now, ${shared} also takes what the rollout of ${each.rollout.title} has written for it, without waiting for the window`
-      : [];
-  });
 }
 
 /** Refuses writes that a `deploy` key may not make. The leader checks each write separately, and would stop halfway. */

@@ -4,6 +4,7 @@ import type { NatsConnection } from '../../messaging/nats/connection.js';
 import { multiplexerOf } from '../../messaging/nats/requests/multiplexer.js';
 import { patchBetween } from '../../messaging/rules/model/patch.js';
 import type { PendingWrite } from '../../messaging/rules/rollout-policy/pending-writes.js';
+import type { QuorateError } from '../../messaging/wire/errors.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Step } from '../model-access/step.js';
 import type { UnquotedText } from '../model-files/formats/unquoted.js';
@@ -12,7 +13,7 @@ import type { DescribedConfigs } from '../reconcile/described-configs.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { Change } from '../rollout/plan/edit-plan.js';
 import type { Standing } from '../rollout/plan/left-to-rollouts.js';
-import type { DeliveryOptions } from '../rollout/plan/plan-delivery.js';
+import type { Delivery, DeliveryOptions, RolloutState } from '../rollout/plan/plan-delivery.js';
 import { accessOf, type Operator } from '../session/access.js';
 
 /** The `id` of an update may be a name. */
@@ -42,6 +43,8 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
     /** How the files relate to each unfinished rollout. The writes lack what those deliver, except for the one that is replaced. */
     readonly standings: readonly Standing[];
     readonly replaced?: UnfinishedRollout | undefined;
+    /** Set if the files replace further rollouts. The write is then planned again for those. */
+    readonly isPartial?: boolean | undefined;
   };
   /** The configs that the files describe. A run without changes judges them, and any other run names their faults. */
   readonly described?: DescribedConfigs;
@@ -66,3 +69,14 @@ export function authorOf(connection: NatsConnection, operator: Operator): Author
 export function writeOfStep({ type, kind, entity, before }: Step): PendingWrite {
   return { type, kind, id: entity.id, patch: before ? patchBetween(before, entity) : entity };
 }
+
+/** What the checks of a write are given. */
+export interface Facts {
+  readonly state: RolloutState;
+  readonly intent: Intent;
+  readonly change: Change;
+  readonly delivery: Delivery;
+  readonly author: Author;
+}
+
+export type Findings = readonly (string | QuorateError)[];

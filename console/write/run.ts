@@ -144,7 +144,7 @@ async function announceAndConfirm({ context, session, given }: Run, write: Write
 }
 
 /** Unless the outcome is `done`, the write is planned again. */
-async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done' | 'aborted-rollout'> {
+async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done' | 'aborted-rollout' | 'partial'> {
   const { context, given } = run;
   const { state, intent } = write;
   if (state !== null && plan.aborts !== undefined) {
@@ -158,9 +158,11 @@ async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done'
       intent.writes.map(({ kind, patch }) => ({ kind, spec: patch.spec })),
     );
   const ended = state && (await rollOut(context, state, given, intent, plan));
+  const isPartial = ended !== null && intent.files?.isPartial === true;
   if (ended === null) await writeAtOnce(run, write, plan);
-  else await reportRollout(run, write, plan, ended);
-  return 'done';
+  // The JSON is one document, and describes the last part.
+  else if (!(isPartial && context.out.json)) await reportRollout(run, write, plan, ended);
+  return isPartial ? 'partial' : 'done';
 }
 
 async function writeAtOnce({ context, session: { client }, given }: Run, write: Write, plan: WritePlan): Promise<void> {

@@ -11,6 +11,7 @@ import { addBlock } from '../../contents/known.js';
 import { upload } from '../../contents/upload.js';
 import type { Step } from '../../model-access/step.js';
 import { plural } from '../../presentation/format.js';
+import { changesWindowOnly } from '../plan/in-the-way.js';
 import type { StagePlan } from '../plan/stage-plan.js';
 
 interface PlannedRollout
@@ -21,9 +22,11 @@ interface PlannedRollout
 
 export async function startRollout(
   client: ApiClient,
-  { steps, planned: { plan }, input, bakeMs, tolerate, retry, replaces, undoes }: PlannedRollout,
+  planned: PlannedRollout,
   requestId?: string,
 ): Promise<StagedRollout> {
+  const { input, bakeMs, tolerate, retry, replaces, undoes } = planned;
+  const { steps, plan } = await afterWindows(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
@@ -36,6 +39,23 @@ export async function startRollout(
   const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes };
   return client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
 }
+
+/** Writes the windows, and returns the rest. They are no part of the rollout, which would keep their routers locked for days. */
+async function afterWindows(client: ApiClient, { steps, planned: { plan } }: PlannedRollout) {
+  const isWindow = steps.map(changesWindowOnly);
+  if (isWindow.every(Boolean)) return { steps, plan };
+  const windows = plan.writes.filter((_, at) => isWindow[at]);
+  for (let from = 0; from < windows.length; from += windowsAtOnceMax)
+    await Promise.all(
+      windows
+        .slice(from, from + windowsAtOnceMax)
+        .map(({ kind, id, version, patch }) => client.request('model.update', { kind, id, version, patch })),
+    );
+  const rest = <Item>(items: readonly Item[]) => items.filter((_, at) => !isWindow[at]);
+  return { steps: rest(steps), plan: { ...plan, writes: rest(plan.writes) } };
+}
+
+const windowsAtOnceMax = 64;
 
 /** The leader reads and judges a stored plan before it answers. */
 const largeStartMs = 60_000;

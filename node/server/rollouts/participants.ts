@@ -28,6 +28,7 @@ export interface Participant {
   readonly isNew: boolean;
   /** The configs of which it gets new data. `isStaged`: through `spec.next`. */
   readonly configs: readonly {
+    readonly id: string;
     readonly type: string;
     readonly isStaged: boolean;
     readonly allowsUnchecked?: boolean;

@@ -60,6 +60,8 @@ export interface DriverDeps {
 }
 
 const driversMax = 16;
+/** Well below the time after which a rollout counts as not driven. */
+const restMs = 4_000;
 const reasonCharactersMax = 2_000;
 
 export class RolloutDriver {
@@ -167,11 +169,17 @@ export class RolloutDriver {
   async attend(rollout: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<void> {
     const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
     this.#undrivenMs(leading);
-    if (!needsNoClient(rollout)) return;
+    if (!needsNoClient(rollout) || this.#mayRest(rollout)) return;
     await this.inTurn(leading, async () => {
       // A client may have resumed it meanwhile.
       if (needsNoClient(this.#store.find(this.id) ?? rollout)) await this.#drive(leading);
     });
+  }
+
+  /** A rollout can wait for days, and each look at it reads all routers. */
+  #mayRest({ waiting }: StagedRollout): boolean {
+    const opensInMs = (waiting?.[0]?.until ?? -Infinity) - this.#clock.now();
+    return opensInMs > restMs && this.#clock.monotonicMs() - this.#judge.drivenAtMs < restMs;
   }
 
   /** The rollout, if another may replace it. */

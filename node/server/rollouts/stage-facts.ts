@@ -267,8 +267,22 @@ function checkedVerdict(
 ): RouterVerdict {
   // Since the plan was made, the router's program was replaced with one that does not take part in stages.
   if (configs.some(({ type, isStaged }) => isStaged && !handlesType(applied, type))) return pending;
+  const inherited = verdict.state === 'applied' ? verdictOnStagedData(configs, applied) : undefined;
+  if (inherited !== undefined) return inherited;
   const mayHaveStopped = applied !== undefined && lostTypesOf(applied).length > 0 && verdict.state !== 'pending';
   const reason = mayHaveStopped ? unintendedStop(types(), applied, isUnderPolicy) : undefined;
   if (reason === undefined) return verdict;
   return { state: 'rejected', final: true, rejection: { kind: 'router', id, version: 1, reason } };
+}
+
+/** A replacement does not write again what its routers were given already, so their reports on that name an earlier write. */
+function verdictOnStagedData(configs: Participant['configs'], applied: Progress['applied']): RouterVerdict | undefined {
+  const staged = configs.filter(({ isStaged }) => isStaged);
+  const wait = staged.flatMap(({ type }) => programOf(applied, type)?.waiting ?? []);
+  if (wait[0] !== undefined)
+    return { state: 'waiting', until: wait[0].until, types: wait.flatMap(({ types }) => types) };
+  const rejection = applied?.rejected.find(
+    ({ kind, id }) => kind === 'config' && staged.some((each) => each.id === id),
+  );
+  return rejection && { state: 'rejected', rejection, final: rejection.final };
 }

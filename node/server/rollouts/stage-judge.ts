@@ -113,9 +113,12 @@ export class StageJudge {
       reports.prompt([...(watch.shouldPrompt(awaited.length, nowMs) ? awaited : []), ...unheard], 'heartbeat');
     // These routers had the change before it got `--now`.
     const pending = new Set(drives && rollout.now ? awaited : []);
-    for (const router of own.reports) {
-      const verdict = pending.has(router.id) ? verdictOf(router) : undefined;
-      if (verdict?.state === 'waiting') reports.hurry(router.id, verdict.types);
+    const hurried = own.reports.filter(({ id, applied }) => pending.has(id) && applied?.window?.waiting);
+    const configsOf = new Map(hurried.length > 0 ? participants.routers.map(({ id, configs }) => [id, configs]) : []);
+    for (const router of hurried) {
+      const verdict = verdictOf(router);
+      const changed = configsOf.get(router.id)?.map(({ type }) => type) ?? [];
+      reports.hurry(router.id, [...changed, ...(verdict.state === 'waiting' ? verdict.types : [])]);
     }
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
     const mustWait = judged.canaries && rollout.reservation && policy.hasJustChanged(participants.withdrawn);

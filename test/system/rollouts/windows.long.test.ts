@@ -217,6 +217,11 @@ test.serial(
       what: 'the status',
       timeoutMs,
     });
+    const first = fileOf(routerOf('early', 'web', `window: "${closed}"`));
+    t.regex(
+      await world.ok(`apply -f ${first} --stages none --dry-run`),
+      /early will take this change also outside the window/,
+    );
     await eventually(
       () =>
         setWindow(world, 'plain', closed).then(
@@ -291,4 +296,48 @@ test.serial('a new shop gets the stable data at once, beside a rollout that wait
   );
   await world.ok('rollout resume --now');
   t.true(world.loads.includes('d web 2'));
+});
+
+test.serial('a replacement tests the data that it takes over, and --now does not hurry that unasked', async (t) => {
+  const world = await startTeams(t, fleet(1, 1));
+  await world.apply(fleet('sick', 2));
+  await world.refused(`apply -f ${fleet('sick', 3)} --applyset all --now`, /--now would also hurry the config web/);
+  t.notRegex(await world.apply(fleet('sick', 1)), /✔|stage 2 of/);
+  await world.refused('rollout resume --now', /rollout-failed/);
+  t.deepEqual(
+    world.loads
+      .filter((each) => each.endsWith('sick'))
+      .map(([id]) => id)
+      .filter((id) => id !== 'a'),
+    [],
+  );
+});
+
+test.serial('files replace several rollouts that wait, each with its own', async (t) => {
+  const world = await startTeams(t, fleet(1, 1, []));
+  await world.apply(fleet(2, 1));
+  await world.apply(fleet(2, 2));
+  t.regex(await world.apply(fleet(3, 3), '--dry-run'), /config web: data.text 1 -> 3.*config dns: data.text 1 -> 3/);
+  await world.apply(fleet(3, 3));
+  t.deepEqual(
+    (await world.rollouts()).map(({ title }) => title),
+    ['config web', 'config dns'],
+  );
+  // The windows that came with the first change lock no router.
+  await world.ok('model update router c --tag rack=7');
+  await world.apply(fleet(4, 3), '--only web.v1');
+  const { stdout } = await world.quorate(`apply -f ${fleet(1, 5)} --applyset all --json`);
+  t.truthy(JSON.parse(stdout).rollout);
+  await world.ok('rollout resume dns --now');
+  for (const id of ids) await setWindow(world, id, open);
+  await hasEnded(world);
+  t.deepEqual(world.loads.slice(6).sort(), ['a dns 5', 'b dns 5', 'c dns 5']);
+});
+
+test.serial('--now says so if it has nothing to hurry', async (t) => {
+  const world = await startTeams(t, fleet(1, 1));
+  await world.apply(fleet(2, 1), '--stages none');
+  t.regex(await world.apply(fleet(2, 1), '--now'), /--now has no effect.*routers retry ID/);
+  await world.ok('routers retry b');
+  t.is(world.runs('web'), '1 2 1');
 });
