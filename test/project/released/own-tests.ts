@@ -43,5 +43,9 @@ export const excluded: Readonly<Record<string, string>> = {
   'default stages print each updated router':
     'It expects `rollout.stages` of the config file to allow stopping all routers.',
   'an import ignores a column `configs` only': 'It needs the config that the next test of this list creates.',
+  'a dry run, a refused change and an unrelated change':
+    'It expects a paused rollout to refuse files with other values.',
+  'files that a rollout is about to depart from': 'It expects the same, and the earlier wording of a warning.',
+  '--version prints the version, and': 'It expects the protocol version 14.',
   'unquoted texts that no schema asks for': 'It expects an unquoted False and off to be stored as texts.',
 };
