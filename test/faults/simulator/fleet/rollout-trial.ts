@@ -12,7 +12,7 @@ import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js'
 import { isRetryable, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
-import { rolloutKey } from '../../../../node/model/index.js';
+import { rolloutWithId } from '../../../../node/model/index.js';
 import { configType, type EdgeData, EdgeRouter, type Program } from './edge-router.js';
 import type { Fleet } from './fleet.js';
 import { clusterName } from './site.js';
@@ -189,8 +189,8 @@ export class RolloutTrial {
 
   #noteStage(): void {
     for (const { model } of this.#fleet.machines) {
-      const rollout = model?.record('rollout', rolloutKey);
-      const stage = rollout?.id === this.#id ? rollout.stage + Number(rollout.state === 'completed') : 0;
+      const rollout = model && rolloutWithId(model, this.#id);
+      const stage = rollout ? rollout.stage + Number(rollout.state === 'completed') : 0;
       if (stage <= this.#stage) continue;
       if (this.#stage > 0 && !this.excuses.has('promoted')) this.#checkPassed();
       this.#stage = stage;
