@@ -1,6 +1,7 @@
 /**
  * Two clients make random writes under a rollout policy, while the leader changes. The check uses only what the routers'
- * programs run: within one bake time, no more routers than the first stage has get an untested version or are stopped.
+ * programs run: within one bake time, no more routers than the first stage has get an untested version or are stopped. Each
+ * rollout has that allowance for itself.
  */
 
 import { startRollout } from '../../../../console/rollout/drive/start.js';
@@ -80,7 +81,8 @@ class ExposureWatch {
   /** The revisions that some router has run for a whole bake time. */
   readonly #tested = new Set<string | undefined>(['old']);
   readonly #resumedAtMs = new Map<string, number>();
-  readonly #exposedAtMs = new Map<string, number>();
+  /** By router. `staged` is the revision of a rollout. */
+  readonly #exposed = new Map<string, { readonly atMs: number; readonly staged: string | undefined }>();
 
   constructor(site: Site, routers: readonly EdgeRouter[], limit: number) {
     this.#site = site;
@@ -98,11 +100,13 @@ class ExposureWatch {
       const isAbort = last?.startsWith('staged') && revision !== undefined && revision === runs.at(-2);
       if (last === undefined) this.#resumedAtMs.set(id, time.now);
       const wasServing = time.now - (this.#resumedAtMs.get(id) ?? -Infinity) > catchUpMs;
-      if (wasServing && !isAbort && !this.#tested.has(revision)) this.#exposedAtMs.set(id, time.now);
+      const staged = revision?.startsWith('staged') ? revision : undefined;
+      if (wasServing && !isAbort && !this.#tested.has(revision)) this.#exposed.set(id, { atMs: time.now, staged });
       runs.push(revision);
     }
-    const exposed = [...this.#exposedAtMs].filter(([, atMs]) => time.now - atMs < windowMs);
-    if (exposed.length > this.#limit)
+    const exposed = [...this.#exposed].filter(([, { atMs }]) => time.now - atMs < windowMs);
+    const countWith = (own: string | undefined) => exposed.filter(([, { staged = own }]) => staged === own).length;
+    if (exposed.some(([, { staged }]) => countWith(staged) > this.#limit))
       violate('policy exceeded', `${JSON.stringify(exposed)} with the limit ${this.#limit}`);
     return time.sleep(lookEveryMs);
   }
@@ -175,7 +179,7 @@ class Writer {
 
   async #start(id: string): Promise<void> {
     const [api, { random, time }] = [this.#api, this.#site];
-    const edits = [{ kind: 'config', id, patch: { spec: { data: { revision: `staged ${time.now}` } } } }];
+    const edits = [{ kind: 'config', id, patch: { spec: { data: { revision: `staged ${id} ${time.now}` } } } }];
     const change = await stepsOfEdits(api, edits, new AbortController().signal);
     const sizes = parseStages(random.pick(['1', '1', '2', '100%'])) ?? [];
     const planned = planStages({ ...change, routers: (await api.request('routers.list', {})).routers, sizes });
