@@ -43,7 +43,7 @@ const inputSettings = {
   }),
   only: setting({
     flag: 'only',
-    placeholder: 'TYPE,…',
+    placeholder: 'TYPE,...',
     describe: "Leave out all but these config types, their configs, and the routers' references to them",
     schema: z.preprocess(
       (given) =>
