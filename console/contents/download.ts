@@ -16,7 +16,7 @@ export async function fetchTrees(client: Client, roots: Iterable<string>, levels
   const open = [...new Set(roots)].filter((hash) => !isComplete(hash));
   if (open.length === 0 || levels === 0) return;
   const missing = open.filter((hash) => !isKnown(hash));
-  for (let from = 0; from < missing.length; ) {
+  for (let from = 0; from < missing.length;) {
     const { blocks } = await client.request('content.get', {
       hashes: missing.slice(from, from + transferLimits.blocks),
     });

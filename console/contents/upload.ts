@@ -58,7 +58,7 @@ export async function upload(client: Client, roots: readonly string[], options: 
 /** A stored block has all the blocks below it, so only the children of missing ones are asked for. */
 async function missingBelow(client: Client, roots: readonly string[]): Promise<ReadonlySet<string>> {
   const [asked, missing] = [new Set<string>(), new Set<string>()];
-  for (let level = [...new Set(roots)]; level.length > 0; ) {
+  for (let level = [...new Set(roots)]; level.length > 0;) {
     for (const hash of level) asked.add(hash);
     const found = await missingAmong(client, level);
     for (const hash of found) missing.add(hash);

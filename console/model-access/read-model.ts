@@ -89,7 +89,7 @@ export async function* pagesOf(
     return asking;
   };
   // The leader reads the next page while the caller works on this one.
-  for (let next: ReturnType<typeof ask> | null = ask(undefined); next !== null; ) {
+  for (let next: ReturnType<typeof ask> | null = ask(undefined); next !== null;) {
     const page: ApiResult<'model.list'> = await next;
     next = page.more ? ask(page.entities.at(-1)?.id) : null;
     yield page;
@@ -103,7 +103,7 @@ async function layOver(
   { since, atLeast }: { readonly since: Position; readonly atLeast: Position },
 ): Promise<Position> {
   let after = since;
-  for (let behind = 0; ; ) {
+  for (let behind = 0; ;) {
     const answer = await client.request(
       'model.changes',
       { after, limit: pageSize },

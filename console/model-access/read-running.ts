@@ -9,7 +9,7 @@ export async function allRunningConfigs(
   options?: RequestOptions,
 ): Promise<RunningConfig[]> {
   const rows: RunningConfig[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await client.request('routers.list', { configs, after, limit: 1_000 }, options);
     assert(page.configs !== undefined, 'the leader has not listed the configs');
     rows.push(...page.configs.rows);

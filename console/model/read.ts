@@ -49,7 +49,7 @@ export async function listAll(
 ): Promise<{ entities: readonly Entity[]; position: Written['position'] }> {
   const entities: Entity[] = [];
   const wanted = given.limit ?? Number.POSITIVE_INFINITY;
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const page = await client.request('model.list', {
       kind: given.kind,
       filter: given.filter,
@@ -76,7 +76,7 @@ export async function readHistory(
   { kind, ref, limit, since = 0 }: { kind: string | undefined; ref: string | undefined; limit: number; since?: number },
 ): Promise<History> {
   const changes: PastChange[] = [];
-  for (let before: number | undefined; ; ) {
+  for (let before: number | undefined; ;) {
     const wanted = Math.min(pageMax, limit - changes.length);
     const page = await source({ kind, ref, before, limit: wanted, trimmed: true });
     const recent = page.changes.filter(({ at }) => at >= since);

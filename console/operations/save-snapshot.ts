@@ -129,7 +129,7 @@ async function receive(
   const progress = new ProgressLine(out, `Receiving from ${node}`, formatBytes);
   const hash = createHash('sha256');
   try {
-    for (let offset = 0; offset < sizeBytes; ) {
+    for (let offset = 0; offset < sizeBytes;) {
       signal.throwIfAborted();
       const options = { node, signal, requestId: newRequestId(), attemptMs: pieceAttemptMs };
       const { data } = await client.request('snapshot.read', { id, offset }, options).catch(notSaved);

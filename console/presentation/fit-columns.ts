@@ -49,7 +49,7 @@ export function fitColumns<Column extends ColumnHead>(
     fitted = narrowest(fitted.map(({ column }) => column).filter((column) => column.dropOrder !== last));
   }
   // Columns grow in turn, one cell at a time, until each has reached its goal.
-  for (let goal = 0, left = free(); left > 0 && fitted.some(({ range }) => goal < range.goals.length); ) {
+  for (let goal = 0, left = free(); left > 0 && fitted.some(({ range }) => goal < range.goals.length);) {
     const growing = fitted.filter((each) => each.width < (each.range.goals[goal] ?? 0)).slice(0, left);
     for (const each of growing) each.width += 1;
     left -= growing.length;

@@ -10,7 +10,7 @@ import type { Step } from '../model-access/step.js';
 
 /** The entries of the history, newest first. */
 export async function* historyOf(client: ApiClient, requestIdPrefix?: string): AsyncGenerator<PastChange> {
-  for (let before: number | null | undefined; before !== null; ) {
+  for (let before: number | null | undefined; before !== null;) {
     const page: ApiResult<'model.history'> = await client.request('model.history', {
       requestIdPrefix,
       before,

@@ -44,7 +44,7 @@ function chunkEnd(bytes: Uint8Array, start: number): number {
 /** Returns the root of a file. */
 export function buildFile(bytes: Uint8Array, sink?: BlockSink): string {
   const parts: string[] = [];
-  for (let start = 0; start < bytes.length || parts.length === 0; ) {
+  for (let start = 0; start < bytes.length || parts.length === 0;) {
     const end = chunkEnd(bytes, start);
     parts.push(add({ type: 'data', bytes: bytes.subarray(start, end) }, sink));
     start = end;

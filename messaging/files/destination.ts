@@ -163,7 +163,7 @@ export async function writeStream(stream: Stream, contents: (isTerminal: boolean
   const descriptor = stream.type === 'descriptor' ? stream.descriptor : await openDevice(stream.path, stream.found);
   try {
     for await (const piece of contents(isatty(descriptor)))
-      for (let rest = Buffer.from(piece); rest.length > 0; )
+      for (let rest = Buffer.from(piece); rest.length > 0;)
         rest = rest.subarray((await retrying('EAGAIN', () => promisify(write)(descriptor, rest))).bytesWritten);
   } catch (error) {
     if (error instanceof QuorateError) throw error;

@@ -57,7 +57,7 @@ export function readBytes(path: string): Buffer {
 function readDescriptor(descriptor: number, isFile: boolean): Buffer {
   const chunks: Buffer[] = [];
   const chunk = Buffer.allocUnsafe(chunkBytes);
-  for (let size = 0; ; ) {
+  for (let size = 0; ;) {
     try {
       const length = readSync(descriptor, chunk, 0, chunkBytes, isFile ? size : null);
       if (length === 0) return Buffer.concat(chunks);

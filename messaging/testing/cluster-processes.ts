@@ -249,7 +249,7 @@ export class ClusterProcesses {
 
   async onlineRouters(): Promise<readonly RouterView[]> {
     const routers: RouterView[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await this.api.request('routers.list', { after: routers.at(-1)?.id });
       routers.push(...page.routers);
       more = page.more;

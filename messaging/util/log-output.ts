@@ -64,7 +64,7 @@ export class LogOutput {
   async #writeWhole(text: string): Promise<boolean> {
     const bytes = Buffer.from(this.#isTorn ? `\n${text}` : text);
     const textStart = this.#isTorn ? 1 : 0;
-    for (let offset = 0; offset < bytes.length; ) {
+    for (let offset = 0; offset < bytes.length;) {
       try {
         offset += await this.#writeOnce(bytes.subarray(offset));
         this.#isTorn = bytes[offset - 1] !== lineBreak;

@@ -80,7 +80,7 @@ function addEntities(hash: Hash, entities: EntityHash, store: HashedModel, kind:
 
 /** Each member words a refusal by itself. Without the sentences, versions may word them differently. */
 function addJournal(hash: Hash, store: HashedModel, omitsSentences: boolean): void {
-  for (let after = Number.MIN_SAFE_INTEGER; ; ) {
+  for (let after = Number.MIN_SAFE_INTEGER; ;) {
     const page = store.journalAfter(after, pageSize);
     for (const row of page)
       add(hash, `journal/${row.index}`, omitsSentences && row.type === 'refused' ? { ...row, message: '' } : row);

@@ -356,7 +356,7 @@ export class RaftLog {
   }
 
   #scan(from: Index, to: Index, visit: (entry: Entry) => boolean): void {
-    for (let next = from + 1; next <= to; ) {
+    for (let next = from + 1; next <= to;) {
       const entries = this.entries(next, to + 1, this.#tailBytesMax);
       invariant(entries !== undefined && entries.length > 0, () => `entry ${next} is gone from the log`);
       for (const entry of entries) {

@@ -20,7 +20,7 @@ export async function measure(
   const end = began + durationMs;
   let number = 0;
   async function client(): Promise<void> {
-    for (let now = performance.now(); now < end; ) {
+    for (let now = performance.now(); now < end;) {
       number += 1;
       await request(number);
       const then = performance.now();

@@ -182,7 +182,7 @@ class RunningCluster extends ClusterProcesses implements TestCluster {
 
   async changesOf(id: string): Promise<readonly ModelChange[]> {
     const changes: ModelChange[] = [];
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const after = changes.at(-1)?.position ?? null;
       const page = await this.api.request('model.changes', { after, limit: pageSize }, { node: id });
       changes.push(...page.changes);

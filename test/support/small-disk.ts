@@ -73,7 +73,7 @@ export class SmallDisk {
   fill(): void {
     const file = openSync(this.#ballast, 'a');
     try {
-      for (let bytes = chunkBytes; bytes >= 1; ) {
+      for (let bytes = chunkBytes; bytes >= 1;) {
         try {
           writeSync(file, Buffer.alloc(bytes));
         } catch (error) {

@@ -87,7 +87,7 @@ export class ValueFiles {
     });
     const values = new Set<string>();
     // A tag within a value is only text, so begin with the files that no other file takes.
-    for (let open = all; ; ) {
+    for (let open = all; ;) {
       const taken = new Set(open.flatMap(({ takes }) => takes));
       const certain = open.filter(({ real }) => !isAmong(taken, real));
       if (certain.length === 0) break;

@@ -110,7 +110,7 @@ function* yamlItems(lines: Iterable<string>, first: string): Generator<ExportIte
 }
 
 export function* linesOfText(text: string): Generator<string> {
-  for (let from = 0; from < text.length; ) {
+  for (let from = 0; from < text.length;) {
     const found = text.indexOf('\n', from);
     const end = found < 0 ? text.length : found;
     yield text.slice(from, text[end - 1] === '\r' ? end - 1 : end);
@@ -126,7 +126,7 @@ export function* linesOfFile(path: string): Generator<string> {
   const file = openSync(path, 'r');
   try {
     const chunk = Buffer.allocUnsafe(chunkBytes);
-    for (let offset = 0; ; ) {
+    for (let offset = 0; ;) {
       const read = chunk.subarray(0, readSync(file, chunk, 0, chunkBytes, offset));
       if (read.length === 0) return;
       const whole = read.length < chunkBytes ? read : read.subarray(0, read.lastIndexOf(0x0a) + 1);

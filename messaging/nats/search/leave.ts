@@ -42,7 +42,7 @@ async function leave(
   rule: LeaveRule,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let isFound = false; !isFound; ) {
+  for (let isFound = false; !isFound;) {
     await sleep(rule.pauseMs(), undefined, { signal, ref: false });
     await searchServers({ from, servers: knownServersOf(from), open }, ({ connection }, isKnown) => {
       isFound = !isKnown && rule.accepts(connection);

@@ -100,7 +100,7 @@ export class SchemaChecker {
    * far more than a typical check.
    */
   *checkAll(questions: readonly SchemaQuestion[]): Generator<readonly (SchemaProblem | null)[]> {
-    for (let rest = questions; rest[0] !== undefined; ) {
+    for (let rest = questions; rest[0] !== undefined;) {
       const answers = rest[0].data === undefined ? [this.checkSchema(rest[0].schema)] : this.#checkLeading(rest);
       yield answers;
       rest = rest.slice(answers.length);

@@ -38,7 +38,7 @@ export async function* changesBack(
 ): AsyncGenerator<ChangeRow> {
   for (const span of spansOf(requireMeta(journal))) {
     const end = Math.max(after, span.after) + 1;
-    for (let below = Math.min(before, span.through + 1); below > end; ) {
+    for (let below = Math.min(before, span.through + 1); below > end;) {
       const from = Math.max(end, below - pieceIndexes);
       const rows = journal.changesBefore({ before: below, after: from - 1, ...piece, ...texts });
       yield* rows;

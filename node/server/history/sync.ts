@@ -109,7 +109,7 @@ export class HistorySync {
   async #read(from: string): Promise<void> {
     const { transport, clock } = this.#context;
     const { store, keep, write } = this.#deps;
-    for (let more = true; more && this.#stopTimer !== undefined; ) {
+    for (let more = true; more && this.#stopTimer !== undefined;) {
       const mark = store()?.mark(from);
       const ask = encode({ store: mark?.store ?? '', after: mark?.seq ?? 0 });
       const answer = await transport.request(from, 'history.read', ask, askTimeoutMs);

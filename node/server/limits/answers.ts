@@ -44,7 +44,7 @@ export interface Answering {
  * @throws QuorateError `too-large` if not even one item fits
  */
 export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: Answering): Uint8Array {
-  for (let fitting = result; ; ) {
+  for (let fitting = result; ;) {
     // The first attempt fits nearly always, so the result is encoded only once.
     const bytes = Buffer.from(JSON.stringify({ v: protocolVersion, ok: true, node, result: fitting }));
     if (bytes.byteLength <= Math.min(bytesMax, portableBytesMax)) return bytes;

@@ -83,7 +83,7 @@ export class ConfigHistory {
     const endsAtMs = this.#now() + visitMsMax;
     let isCaughtUp = false;
     for (const router of routers) {
-      for (let isReady = false; !isReady; ) {
+      for (let isReady = false; !isReady;) {
         if (!this.#budget.hasRoom) {
           await nextTurn();
           isCaughtUp = false;

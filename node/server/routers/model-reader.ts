@@ -88,7 +88,7 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
       }));
     },
     *changesBack(index) {
-      for (let before = index + 1; ; ) {
+      for (let before = index + 1; ;) {
         const rows = store.changesBefore({ before, after: store.meta()?.journalStart ?? index, limit: 100 });
         if (rows.length === 0) return;
         for (const row of rows) {

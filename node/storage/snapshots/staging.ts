@@ -94,7 +94,7 @@ class FileStaging implements Staging {
     if (offset + bytes.length > this.meta.sizeBytes) return false;
     this.#file ??= openSync(this.#path, existsSync(this.#path) ? 'r+' : 'w');
     try {
-      for (let written = 0; written < bytes.length; )
+      for (let written = 0; written < bytes.length;)
         written += writeSync(this.#file, bytes, written, bytes.length - written, offset + written);
     } catch (error) {
       if (!isNoRoom(error)) throw error;

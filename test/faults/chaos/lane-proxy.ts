@@ -52,7 +52,7 @@ export async function startLaneProxy(targetPort: number): Promise<LaneProxy> {
         const chunk = read as Buffer;
         if (from === pair.near && pair.name === '')
           pair.name = /"name":"([^"]*)"/.exec(chunk.toString('latin1'))?.[1] ?? '';
-        for (let at = 0; at < chunk.length; ) {
+        for (let at = 0; at < chunk.length;) {
           const fault = faultOf(pair);
           if (fault === 'half-open') return await new Promise(() => undefined);
           if (fault === 'cut') return end(pair);

@@ -30,7 +30,7 @@ export function machineTimeOf(
         const beganAt = performance.now();
         const waited = new Map<number, number>();
         let lookedAt = beganAt;
-        for (let countedMs = 0; countedMs < limitMs && lookedAt - beganAt < wallMaxMs && !isOver; ) {
+        for (let countedMs = 0; countedMs < limitMs && lookedAt - beganAt < wallMaxMs && !isOver;) {
           let longestMs = 0;
           for (const pid of processes()) {
             const total = waitedMs(pid);

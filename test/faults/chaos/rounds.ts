@@ -302,7 +302,7 @@ const firstLine = (error: unknown): string =>
 
 async function changesAfter(cluster: TestCluster, id: string, from: Position | null): Promise<readonly ModelChange[]> {
   const changes: ModelChange[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const after = changes.at(-1)?.position ?? from;
     const page = await cluster.api.request('model.changes', { after, limit: pageSize }, { node: id });
     changes.push(...page.changes);

@@ -147,7 +147,7 @@ export async function members(cluster: TestCluster): Promise<readonly string[]> 
 
 /** Waits until no operation is under way. */
 export async function operationsEnd(cluster: TestCluster, timeoutMs = endMaxMs): Promise<void> {
-  for (const deadline = performance.now() + timeoutMs; ; ) {
+  for (const deadline = performance.now() + timeoutMs; ;) {
     const { operations } = await cluster.api.request('operation.list', { limit: 5 }, { timeoutMs: patienceMs });
     const running = operations.find(({ finishedAt }) => finishedAt === null);
     if (running === undefined) return;

@@ -103,7 +103,7 @@ async function journalsOf({ cluster, controllers }: Surroundings, last: Position
 
 async function changesSince(cluster: TestCluster, id: string, last: Position | null): Promise<readonly ModelChange[]> {
   const changes: ModelChange[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const after = changes.at(-1)?.position ?? last;
     const page = await cluster.api.request('model.changes', { after, limit: pageSize }, { node: id });
     changes.push(...page.changes);
@@ -118,7 +118,7 @@ async function changesSince(cluster: TestCluster, id: string, last: Position | n
  */
 export async function differences({ cluster, controllers }: Surroundings): Promise<readonly string[]> {
   const nodes = [...controllers];
-  for (const deadline = performance.now() + compareTimeoutMs; ; ) {
+  for (const deadline = performance.now() + compareTimeoutMs; ;) {
     const { groups, missing } = await compareModels(cluster.api, nodes, { timeoutMs: agreeTimeoutMs });
     if (groups.length > 1) return [`models differ: ${groups.map((group) => group.nodes.join(' and ')).join(' from ')}`];
     if (missing.length === 0) return [];

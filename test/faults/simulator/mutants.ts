@@ -49,7 +49,7 @@ async function judge(mutation: Mutation, place: number): Promise<Result> {
   const end = Number(values.from) + Number(values.seeds);
   let schedules = 0;
   let found: Failure | undefined;
-  for (let from = Number(values.from); from < end && found === undefined; ) {
+  for (let from = Number(values.from); from < end && found === undefined;) {
     const summary = await runSimulator(folder, from, end - from, mutation.profile);
     schedules += summary.schedules;
     const [first] = summary.failures;

@@ -64,7 +64,7 @@ export async function minimise(plan: Plan, check: string): Promise<Reduction> {
 async function dropActions(plan: Plan, stillFails: (actions: readonly number[]) => Promise<boolean>): Promise<void> {
   let kept = plan.actions.map((_, place) => place);
   for (let size = Math.max(1, kept.length >> 1); ; size >>= 1) {
-    for (let at = 0; at < kept.length; ) {
+    for (let at = 0; at < kept.length;) {
       const without = kept.toSpliced(at, size);
       if (await stillFails(without)) kept = without;
       else at += size;

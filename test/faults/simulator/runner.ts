@@ -114,7 +114,7 @@ export async function runSchedules(options: RunOptions): Promise<Summary> {
 }
 
 async function runWorker(takeRange: () => Range | undefined, add: (report: Report) => void): Promise<void> {
-  for (let range = takeRange(); range !== undefined; ) {
+  for (let range = takeRange(); range !== undefined;) {
     const currentSeed = new Float64Array(new SharedArrayBuffer(8));
     const worker = new Worker(new URL('./worker.js', import.meta.url), { workerData: { currentSeed } });
     try {

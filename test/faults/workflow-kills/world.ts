@@ -131,7 +131,7 @@ export class World {
   async services(): Promise<ReadonlySet<string>> {
     const held = new Set<string>();
     let after: string | undefined;
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const page = await this.api.request(
         'model.list',
         { kind: 'service', after, limit: pageSize },

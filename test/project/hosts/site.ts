@@ -150,7 +150,7 @@ export async function startSite(network: ThreeHosts): Promise<Site> {
     async idsOn(host) {
       const { api } = users.find((user) => user.host === host) ?? first;
       const ids = new Set<string>();
-      for (let after: string | undefined; ; ) {
+      for (let after: string | undefined; ;) {
         const page = await api.request(
           'model.list',
           { kind: 'service', after, limit: 1000, stale: true },

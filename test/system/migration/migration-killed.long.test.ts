@@ -122,7 +122,7 @@ test('a controller killed during a migration or rollback finishes it, and no wri
   await load.stop();
   t.deepEqual(load.failures, []);
   const held: string[] = [];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await api.request('model.list', { kind: 'service', after: held.at(-1), limit: 1_000 });
     held.push(...page.entities.map(({ id }) => id));
     more = page.more;

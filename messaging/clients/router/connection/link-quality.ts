@@ -48,7 +48,7 @@ export class LinkQuality {
   /** Tries a new connection with as much time and as many attempts as the link needs. */
   async succeeds(attempt: (timeoutMs: number) => Promise<boolean>): Promise<boolean> {
     const untilMs = this.#clock.now() + limits.congestedProbeMaxMs;
-    for (let failures = 0; failures < (this.state === undefined ? 1 : slowAttempts); ) {
+    for (let failures = 0; failures < (this.state === undefined ? 1 : slowAttempts);) {
       const beganAtMs = this.#clock.now();
       const neededMs = this.state === 'congested' ? Infinity : Math.max(limits.probeTimeoutMs, this.#lossDelayMs);
       if (await attempt(Math.min(limits.slowConnectTimeoutMs, neededMs))) return true;

@@ -93,7 +93,7 @@ export class PartSender {
       [subjects.routerDirect(router), `{"v":${protocolVersion},"what":"part","changes":[${changes}]}`] as const;
     for (const { steps, broadcast } of batches) {
       for (const [router, all] of steps) {
-        for (let rest = all; rest.length > 0; ) {
+        for (let rest = all; rest.length > 0;) {
           const { text, through } = encoder.take(rest);
           if (!this.#mayPush(router, text, all)) break;
           yield message(router, text);

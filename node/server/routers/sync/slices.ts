@@ -26,7 +26,7 @@ export async function inSlices(entities: Iterable<Entity>, work: (entity: Entity
 export type Work<Result> = Generator<number, Result>;
 
 export async function runInSlices<Result>(work: Work<Result>): Promise<Result> {
-  for (let lookups = 0; ; ) {
+  for (let lookups = 0; ;) {
     const { done, value } = work.next();
     if (done) return value;
     lookups += value;

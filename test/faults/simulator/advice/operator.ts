@@ -171,7 +171,7 @@ export class Operator {
     const { clients, backup, site } = this.#estate;
     const bytes = readFileSync(backup);
     const file = { sha256: createHash('sha256').update(bytes).digest('hex'), sizeBytes: bytes.length };
-    for (let answer = await clients.api.request('restore.stage', file, { node }); answer.state !== 'ready'; ) {
+    for (let answer = await clients.api.request('restore.stage', file, { node }); answer.state !== 'ready';) {
       const offset = answer.receivedBytes;
       const chunk = { offset, data: bytes.subarray(offset, offset + uploadChunkBytesMax).toString('base64') };
       await site.time.sleep(10);

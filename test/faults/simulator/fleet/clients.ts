@@ -66,7 +66,7 @@ export class Clients {
   /** Reads the history in small pages across all timelines, and checks that it contains every acknowledged write. */
   async checkHistory(): Promise<void> {
     const expected = new Set([...this.acknowledged.keys()].filter((id) => !this.forgotten.has(id)));
-    for (let before: number | null | undefined; before !== null; ) {
+    for (let before: number | null | undefined; before !== null;) {
       const page: ApiResult<'model.history'> = await this.api.request('model.history', { before, limit: 2 });
       for (const { entity } of page.changes) expected.delete(entity.id);
       before = page.next;

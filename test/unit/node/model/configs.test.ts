@@ -82,7 +82,7 @@ test('the history of large configs comes in pages that fit into a message, and l
   for (let round = 0; round < 130; round += 1)
     await write(change('a', { data: { text: String(round).repeat(round < 120 ? 1 : 20_000) } }));
   const versions: number[] = [];
-  for (let before: number | null | undefined; before !== null; ) {
+  for (let before: number | null | undefined; before !== null;) {
     const page = await answerHistory(model.store, { kind: 'config', ref: 'a', before, limit: 500 });
     t.true(JSON.stringify(page).length < 1_000_000);
     versions.push(...page.changes.map(({ entity }) => entity.version));

@@ -261,7 +261,7 @@ class World {
         this.elect();
         if (trouble) this.trouble();
       });
-      for (const until = next + 500; ; ) {
+      for (const until = next + 500; ;) {
         const event = this.#events.toSorted((a, b) => a.at - b.at)[0];
         if (event === undefined || event.at > until) break;
         this.#events = this.#events.filter((each) => each !== event);

@@ -66,7 +66,7 @@ test('reading all pages returns the whole list, with and without a filter', (t) 
       const ids: string[] = [];
       // With a limit of 1, reading only the last few entities is enough.
       if (limit === 1) ids.push(...whole.slice(0, -5));
-      for (let more = true; more; ) {
+      for (let more = true; more;) {
         const page = read(store, { limit, filter, after: ids.at(-1) });
         t.true(page.ids.length <= limit);
         ids.push(...page.ids);
@@ -82,7 +82,7 @@ test('large entities make a page shorter, and the page reports that more follow'
   t.true(first.more);
   t.is(first.ids.length, 3);
   const ids = [...first.ids];
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = read(store, { limit: 1_000, after: ids.at(-1) });
     ids.push(...page.ids);
     ({ more } = page);

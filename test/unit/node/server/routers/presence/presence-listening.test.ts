@@ -107,7 +107,7 @@ function busyController(routers: number, readMs = 0) {
         if (!gone.has(id) && (nowMs + ((place * 37) % 100) * stepMs) % heartbeatMs === 0) connection.arrive(id);
   };
   const runs = async (durationMs: number): Promise<void> => {
-    for (const until = nowMs + durationMs; nowMs < until; ) {
+    for (const until = nowMs + durationMs; nowMs < until;) {
       pass(50);
       if (nowMs - tickedMs >= tickMs) {
         tickedMs = nowMs;
@@ -129,7 +129,7 @@ function busyController(routers: number, readMs = 0) {
     },
     /** Timers fire in time, but messages wait behind other work. */
     lags(durationMs: number): void {
-      for (const until = nowMs + durationMs; nowMs < until; ) {
+      for (const until = nowMs + durationMs; nowMs < until;) {
         pass(tickMs);
         tick();
       }
