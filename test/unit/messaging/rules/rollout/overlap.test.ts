@@ -57,7 +57,8 @@ test('for drawn references, two writes of different types give the same in each 
     const held = b(...web1, ...dns1);
     const writes = [b(...web2, ...dns1), b(...web1, ...dns2)].flatMap((each) => changeOf([held], [each]).steps);
     for (const order of [writes, writes.toReversed()]) {
-      const end = order.reduce((now, step) => ({ ...now, ...patched(now, patchFor(now, plannedWriteOf(step))) }), held);
+      let end = held;
+      for (const step of order) end = { ...end, ...patched(end, patchFor(end, plannedWriteOf(step))) };
       t.deepEqual(configIdsOf(end).toSorted(), [...dns2, ...web2]);
     }
   });
