@@ -9,6 +9,7 @@ import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/ap
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
 import { rootsOfEntities, takeBlocks } from '../contents/copies.js';
+import { readPastChange } from '../model-access/past-change.js';
 import { readModel, type WholeModel } from '../model-access/read-model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
@@ -99,13 +100,7 @@ export async function findChange(
       `CHANGE: "${change}" is not a position`,
       'Give it as `quorate model history KIND NAME` shows it, such as r42@3.',
     );
-  const { changes, forgotten } = await client.request('model.history', {
-    kind,
-    ref,
-    through: change,
-    limit: 1,
-    trimmed: true,
-  });
+  const { changes, forgotten } = await readPastChange(client, { kind, ref, through: change, trimmed: true });
   const [found] = changes;
   if (found !== undefined && (change === undefined || formatPosition(found.position) === change)) return found;
   throw new QuorateError(

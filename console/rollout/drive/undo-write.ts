@@ -1,4 +1,5 @@
 /** The undo of `--undo-on-reject`. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { keepsChange } from '../../../messaging/rules/rollout/reports.js';
@@ -6,6 +7,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js'
 import { newRequestId, rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
+import { readPastChange } from '../../model-access/past-change.js';
 
 /** An undo is planned again this often if an entity changes between the plan and the undo. */
 const undoAttemptsMax = 3;
@@ -46,7 +48,7 @@ async function keepsWrittenValues(
 ): Promise<boolean> {
   if (later === undefined || later.type === 'deleted') return false;
   const through = formatPosition(position);
-  const [own] = (await client.request('model.history', { kind, ref: id, through, limit: 1 })).changes;
+  const [own] = (await readPastChange(client, { kind, ref: id, through })).changes;
   if (own?.before === undefined || own.type === 'deleted' || own.entity.id !== id) return false;
   return (
     keepsChange(own.before, own.entity, later.entity) &&

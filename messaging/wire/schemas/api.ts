@@ -390,6 +390,8 @@ export const apiVerbs = {
         requestIdPrefix: z.string().max(64).optional(),
         /** Also lists changes whose large values are no longer kept. Otherwise, the history begins after the last of them. */
         trimmed: z.boolean().optional(),
+        /** Leaves the tags and the spec out of `entity`, which makes room for the `before` of a change with `tooLarge`. */
+        onlyBefore: z.boolean().optional(),
         limit: z.int().min(1).max(500).default(50),
       })
       .refine(({ kind, ref }) => (kind === undefined) === (ref === undefined), {

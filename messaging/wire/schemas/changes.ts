@@ -40,7 +40,7 @@ export const pastChangeSchema = z.object({
   before: contentSchema.nullable().optional(),
   /** True if the large values of this change are no longer kept. They are missing from `entity`, and `before` is absent. */
   trimmed: z.boolean().optional(),
-  /** True if `before` is kept, but absent because the answer would exceed `max_payload` of the NATS server. */
+  /** True if `before` is kept, but absent because the answer would exceed 512 KiB. Ask for it with `onlyBefore`. */
   tooLarge: z.boolean().optional(),
   /** Counts of all changes of the command. In the history of one entity, only the change of that entity is counted. */
   counts: z.array(changeCountSchema),

@@ -2,6 +2,7 @@
  * Answers `model.history` from the journal. The journal is read in steps, so that a long one never blocks the event
  * loop.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { formatPosition, parsePosition } from '../../../messaging/wire/position.js';
@@ -20,6 +21,7 @@ import {
   spansOf,
 } from '../../model/index.js';
 import { journalCutOf } from '../../model/journal-cut.js';
+import { withoutValues } from '../limits/shortened.js';
 
 export type Journal = Pick<
   ModelStore,
@@ -212,7 +214,7 @@ export async function answerHistory(
     throw new QuorateError('overloaded', 'the history was trimmed while it was being read');
   const cut = next === null ? journalCutOf(journal) : undefined;
   return {
-    changes: found.changes,
+    changes: found.changes.map((each) => (params.onlyBefore ? { ...each, entity: withoutValues(each.entity) } : each)),
     ...(cut && { cut }),
     next,
     position: meta.position,

@@ -49,7 +49,7 @@ export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: 
     const bytes = Buffer.from(JSON.stringify({ v: protocolVersion, ok: true, node, result: fitting }));
     if (bytes.byteLength <= Math.min(bytesMax, portableBytesMax)) return bytes;
     const smaller = shorter(verb, fitting);
-    if ((smaller === null || isOneChange(verb, fitting)) && bytes.byteLength <= bytesMax) return bytes;
+    if (smaller === null && bytes.byteLength <= bytesMax) return bytes;
     if (smaller === null)
       throw new QuorateError(
         'too-large',
@@ -65,10 +65,6 @@ function shorter(verb: string, result: unknown): unknown {
   if (verb === 'model.plan-undo') return shorterUndoPlan(result as ApiResult<typeof verb>);
   return verb === 'model.history' ? shorterHistory(result as ApiResult<typeof verb>) : halved(verb, result);
 }
-
-/** A single change could only lose its earlier version, and no further page would bring that. */
-const isOneChange = (verb: string, result: unknown): boolean =>
-  verb === 'model.history' && (result as ApiResult<typeof verb>).changes.length === 1;
 
 function halved(verb: string, result: unknown): unknown {
   if (!isPaged(verb) || typeof result !== 'object' || result === null) return null;

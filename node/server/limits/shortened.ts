@@ -9,7 +9,7 @@ import type { Content, PastChange } from '../../../messaging/wire/schemas/change
 type UndoPlan = ApiResult<'model.plan-undo'>;
 type History = ApiResult<'model.history'>;
 
-const withoutValues = <T extends Content>(content: T): T => ({ ...content, tags: {}, spec: {} });
+export const withoutValues = <T extends Content>(content: T): T => ({ ...content, tags: {}, spec: {} });
 
 const withoutBefore = (change: PastChange): PastChange =>
   change.before ? { ...change, before: undefined, tooLarge: true } : change;

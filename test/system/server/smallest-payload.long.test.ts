@@ -90,11 +90,10 @@ test('writes, lists, history, undo, joins, snapshots, restores and routers work 
     t.notRegex(cluster.node(id).process?.logs() ?? '', /max_payload|not-sent|too-large/);
 
   await apply(24);
-  const diff = () => call('model diff config c23');
-  t.regex((await diff()).stderr.replaceAll(/\s+/g, ' '), /does not fit into one NATS message.*Raise `?max_payload/);
-  cluster.nats.reload('max_payload: 1048576');
-  await cluster.nats.restart();
-  await eventually(async () => (await diff()).code === 0, { what: 'the remedy to work', timeoutMs: 60_000 });
+  const { change, fields } = JSON.parse(await quorate('model diff config c23 --json'));
+  const { changes } = await cluster.api.request('model.history', { kind: 'config', ref: 'c23', limit: 1 });
+  t.like(changes, [{ position: change.position, tooLarge: true }]);
+  t.not(fields.length, 0);
 });
 
 test('with the default limit, lists of past changes hold as much as a leaf node accepts', async (t) => {
@@ -119,6 +118,17 @@ test('with the default limit, lists of past changes hold as much as a leaf node 
   for (const letter of 'pqrs')
     await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });
   t.is((await api.request('model.history', { kind: 'config', ref: 'a' })).changes.length, 4);
+
+  const tags = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`tag${at}`, 'x'.repeat(250)]));
+  for (const letter of 'tu') {
+    const data = { text: letter.repeat(dataBytesMax - 11) };
+    await api.request('model.update', { kind: 'config', id: 'b', patch: { tags, spec: { data } } });
+  }
+  const search = { kind: 'config', ref: 'b', limit: 1 };
+  const [whole] = (await api.request('model.history', search)).changes;
+  t.like(whole, { tooLarge: true, before: undefined });
+  const [earlier] = (await api.request('model.history', { ...search, onlyBefore: true })).changes;
+  t.like(earlier, { position: whole?.position, before: { spec: { data: { text: 't'.repeat(dataBytesMax - 11) } } } });
 });
 
 test('the largest data is staged, undone and listed at the smallest limit, unless its routers do not fit beside it', async (t) => {

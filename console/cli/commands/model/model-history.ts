@@ -150,11 +150,7 @@ export const modelDiffCommand = defineSessionCommand({
     const fields = fieldsOf(found);
     const missing = `the version of the ${kind} ${ref} before ${formatPosition(found.position)} ${whyNoBefore(found)}`;
     if (found.tooLarge === true)
-      throw new QuorateError(
-        'too-large',
-        missing,
-        'Raise `max_payload` of the NATS servers to 1 MiB, its default, and restart them one at a time.',
-      );
+      throw new QuorateError('too-large', missing, 'Upgrade the controllers to 0.13.0 or later.');
     if (fields === null)
       throw new QuorateError(
         'not-found',
