@@ -13,8 +13,9 @@ import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
+import { fileOfField } from '../agent-rules/field.js';
+import { type ApplyRule, checkPathsOf, type FileRule } from '../agent-rules/rule.js';
 import { contentsOf, type DeliveredFile, type Delivery, deliveryOf, modeOf, withExecute } from './delivery.js';
-import { fileOfField } from './field.js';
 import { FileNotes } from './file-notes.js';
 import { type Access, type FileSet, type FileVersion, linkVersion, sha256Of } from './file-version.js';
 import type { Arriving } from './folder.js';
@@ -24,7 +25,6 @@ import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
 import { withoutPrivateText } from './private-text.js';
 import { findNamespace, withRealPaths } from './real-paths.js';
 import type { SavedSet } from './record.js';
-import { type ApplyRule, checkPathsOf, type FileRule } from './rule.js';
 import {
   type Ending,
   endingText,

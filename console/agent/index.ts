@@ -13,6 +13,7 @@ import type { RenderingHandler } from '../../messaging/clients/router/config/con
 import type { RouterClient } from '../../messaging/clients/router/index.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { type ApplyRules, claimsOf, rulesNeedingRealPaths, scopeOf } from '../agent-rules/rule.js';
 import { attributesWarning } from './attributes.js';
 import type { RuleContext } from './commands.js';
 import { followRename } from './handover.js';
@@ -20,7 +21,6 @@ import { leftBehind } from './left-behind.js';
 import { ManagedFiles } from './managed-files.js';
 import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
-import { type ApplyRules, claimsOf, rulesNeedingRealPaths, scopeOf } from './rule.js';
 import { SiteFiles } from './site-files.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {

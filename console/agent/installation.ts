@@ -1,5 +1,6 @@
 /** Says what `quorate deploy router` must know about the rules that it installs. */
 import { join } from 'node:path';
+import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { configuredRouter } from '../auth/router-config.js';
 import type { AgentInstallation, AgentProgram } from '../deploy/agent-unit.js';
 import { hostConfigPaths, routerFolder } from '../deploy/layout.js';
@@ -9,7 +10,6 @@ import { leftBehind } from './left-behind.js';
 import { checkFileRule, checkFolders } from './machine-check.js';
 import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
-import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from './rule.js';
 
 /** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
 export async function describeInstallation(rules: ApplyRules): Promise<Omit<AgentInstallation, 'section'>> {

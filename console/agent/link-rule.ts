@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { innerTarget, typesOf } from '../../messaging/contents/links.js';
 import { visibleLine } from '../../messaging/util/escapes.js';
 import { shortened } from '../../messaging/wire/kinds/document.js';
-import type { DeliveredEntry } from './field.js';
+import type { DeliveredEntry } from '../agent-rules/field.js';
 import { isBelow } from './folder.js';
 
 export interface LinkRule {

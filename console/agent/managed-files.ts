@@ -10,12 +10,12 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { type ApplyRule, scopeOf } from '../agent-rules/rule.js';
 import { change, type RuleParts } from './change.js';
 import { CommandError, RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
 import { type Call, Program } from './program.js';
 import { mapValues } from './record.js';
-import { type ApplyRule, scopeOf } from './rule.js';
 import { isFirstConfig, SiteFiles } from './site-files.js';
 
 /** The unit opens a folder by mounting it, which does not outlast the folder. */

@@ -15,13 +15,13 @@ import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition } from '../../messaging/wire/position.js';
+import { type ApplyRules, claimsOf } from '../agent-rules/rule.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import { leftBehind } from './left-behind.js';
-import { type ApplyRules, claimsOf } from './rule.js';
 
 type Model = Pick<ModelView, 'get' | 'position'>;
 

@@ -2,10 +2,11 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { clientConfigFile, hostConfigPaths } from '../../deploy/layout.js';
+import type { ConfigFile } from '../../model-files/yaml/config-file.js';
 import type { ClientSettings } from '../../session/session.js';
 import type { Command } from '../framework/command.js';
 import { clientSettings } from './common.js';
-import { type ConfigFile, loadConfigFile } from './file.js';
+import { loadConfigFile } from './file.js';
 import { withNatsTools } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
 

@@ -2,10 +2,11 @@
 
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
+import type { ConfigFile } from '../../model-files/yaml/config-file.js';
 import { chooseContext, contextsPath, requireUsable } from '../../session/contexts.js';
 import type { Command } from '../framework/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
-import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
+import { configFilePath, loadConfigFile } from './file.js';
 import { withHostClient } from './host.js';
 import { withNatsTools } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';

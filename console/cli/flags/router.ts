@@ -5,7 +5,7 @@ import { isAbsolute } from 'node:path';
 import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { rulesSchema } from '../../agent/rule-schema.js';
+import { rulesSchema } from '../../agent-rules/rule-schema.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
 import { hostConfigPaths } from '../../deploy/layout.js';

@@ -53,6 +53,7 @@ const consoleRooms = [
   'presentation',
   'entity-rules',
   'model-files',
+  'agent-rules',
   'model-access',
   'reconcile',
   'terminal',

@@ -3,6 +3,7 @@
 import { configuredRouter } from '../../../auth/router-config.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
+import { parseConfigFile } from '../../../model-files/yaml/config-file.js';
 import { durationMs, path } from '../../../presentation/value-schemas.js';
 import {
   dryRunSetting,
@@ -13,7 +14,6 @@ import {
   verboseSetting,
   yesSetting,
 } from '../../config/common.js';
-import { parseConfigFile } from '../../config/file.js';
 import { asHostController } from '../../config/host.js';
 import { resolveSettings } from '../../config/resolve.js';
 import { configKeysOf, type Described } from '../../description/described.js';
