@@ -23,10 +23,11 @@ export function withoutPrivateText(said: string, { open, hidden }: KnownTexts): 
   if (hidden === '') return said;
   const isPrivate = (piece: string): boolean => hidden.includes(piece) && !open.includes(piece);
   const [openWords, hiddenWords] = [new Set(open.match(word)), new Set(hidden.match(word))];
-  const isPrivateWord = (each: string): boolean => {
+  // A short word in lower case may be part of the message, unless it is joined to private text.
+  const isPrivateWord = (each: string, isJoined: boolean): boolean => {
     if (openWords.has(each)) return false;
     if (each.length >= pieceLength) return piecesOf(each, pieceLength).some(isPrivate);
-    return hiddenWords.has(each) || (!/^\p{Ll}+$/u.test(each) && isPrivate(each));
+    return hiddenWords.has(each) || ((isJoined || !/^\p{Ll}+$/u.test(each)) && isPrivate(each));
   };
   // A password may have punctuation, so everything between two harmless words is hidden together.
   const shown = (part: string): string => {
@@ -34,13 +35,14 @@ export function withoutPrivateText(said: string, { open, hidden }: KnownTexts): 
     const isSecret = (core.match(word) ?? []).length > 0 || piecesOf(core, lengthMin).some(isPrivate);
     return isSecret ? `${before}[hidden]${after}` : part;
   };
-  return said.replaceAll(/\S+/g, (chunk) => {
+  const filtered = (chunk: string, isJoined: boolean): string => {
     let [result, done] = ['', 0];
     for (const { 0: each, index } of chunk.matchAll(word)) {
-      if (isPrivateWord(each)) continue;
+      if (isPrivateWord(each, isJoined)) continue;
       result += shown(chunk.slice(done, index)) + each;
       done = index + each.length;
     }
     return result + shown(chunk.slice(done));
-  });
+  };
+  return said.replaceAll(/\S+/g, (chunk) => (filtered(chunk, false) === chunk ? chunk : filtered(chunk, true)));
 }

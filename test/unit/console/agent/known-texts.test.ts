@@ -71,3 +71,8 @@ test('a secret stays hidden if `render` has copied it into a readable file', (t)
   const sources = { data: {}, rendered, paths: [], commands: ['cat ./phrase'], directory, ownFolder: '/none' };
   t.is(withoutPrivateText('bad swordfish', knownTexts('', sources)), 'bad [hidden]');
 });
+
+test('a password that is cut off shows no word in lower case, which a message alone may have', (t) => {
+  const known = { open: 'auth', hidden: 'auth=Xy7_!defineGetter9' };
+  t.is(withoutPrivateText('cannot define auth=Xy7_!define', known), 'cannot define auth[hidden]');
+});
