@@ -7,9 +7,9 @@ import { QuorateError, validate } from '../../../wire/errors.js';
 import { openingText } from '../../../wire/kinds/window.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
-import { type Applied, configTypesReportedMax, driftReportedMax } from '../../../wire/schemas/rollout.js';
+import { type Applied, configTypesReportedMax } from '../../../wire/schemas/rollout.js';
 import type { UndoAnswer, UndoQuestion } from '../../../wire/schemas/router.js';
-import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
+import { isBefore, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import type { LocalContents } from '../contents/local-contents.js';
 import type { RouterLogCodeName } from '../log-codes.js';
@@ -18,15 +18,13 @@ import type { RouterLog } from '../options.js';
 import type { RouterPhase } from '../sync/turn.js';
 import { ConfigGuard } from './config-guard.js';
 import { type ConfigHandler, HandlerCalls } from './config-handler.js';
+import { type Reported, reportOn } from './config-report.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
-import { hashesByType } from './data-by-type.js';
 import type { ConfigTypes } from './effective-config.js';
 import { concernsConfigsOf } from './effective-config.js';
-import { noConfig } from './guard-state.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
-import { healthOfRules, namingRule } from './rule-health.js';
 import { RuleNotices } from './rule-notices.js';
 import { WindowKeeper } from './window-keeper.js';
 
@@ -48,12 +46,9 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly onRejected: (subject: Subject, reason: string) => void;
 }
 
-interface Handled {
-  readonly calls: HandlerCalls;
-  readonly versions: ConfigVersions;
+interface Handled extends Reported {
   /** Only for an agent. */
   readonly notices: RuleNotices | undefined;
-  /** Absent until the file has been read. */
   guard?: ConfigGuard;
   /** The key of its data from the time when the router had never applied a config; null once other data has come. */
   firstKey?: string | null;
@@ -147,70 +142,7 @@ export class ConfigRunner {
 
   /** Undefined if there is no handler. */
   report(): Applied | undefined {
-    const all = [...this.#handled];
-    const waiting = all.flatMap(([types, { guard, versions }]) => {
-      const content = guard?.waiting;
-      const reached = content && versions.openUntil(content);
-      return reached ? { types, reached, position: versions.report().position } : [];
-    });
-    const waitOf = (types: ConfigTypes) => waiting.find((each) => each.types === types);
-    const merged = mergeReports(
-      all.map(([types, { versions }]) => {
-        const report = all.length > 1 ? namingRule(versions.report(), [types].flat()) : versions.report();
-        return { ...report, position: waitOf(types)?.reached ?? report.position };
-      }),
-    );
-    if (merged === undefined) return undefined;
-    const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
-    const drifted = [...this.#handled.values()].filter(({ guard }) => guard?.drift.length);
-    const drift = shortened(drifted.flatMap(({ guard }) => guard?.drift ?? []));
-    const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
-    const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
-    const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
-    const runs = all.flatMap(([types, { guard, versions }]) =>
-      versions.report().rejectedCount > 0 || waitOf(types)
-        ? hashesByType(types, guard?.ran ?? (waitOf(types) ? noConfig : null))
-        : [],
-    );
-    const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
-    const isAgent = all.some(([, { calls }]) => calls.rendering);
-    const uncheckedTypes = all.flatMap(([types, { calls }]) => (calls.hasHealthCheck ? [] : types));
-    const checked = healthOfRules(
-      all.map(([types, { guard, calls, versions }]) => ({
-        types: [types].flat(),
-        health: guard?.health,
-        isIdle: guard?.isIdle ?? true,
-        isUnchecked: !calls.hasHealthCheck,
-        rejects: versions.report().rejected.map(({ id }) => id),
-      })),
-    );
-    return {
-      ...merged,
-      ...checked,
-      configTypes: [...this.#handled.keys()].flat(),
-      window: {
-        ...this.window.report(),
-        ...(waiting.length > 0 && {
-          waiting: waiting.map(({ types, position }) => ({
-            types: [types].flat(),
-            position,
-            until: this.window.opensAt() ?? null,
-          })),
-        }),
-      },
-      // Any other program may read further configs with `config()`.
-      ...(isAgent && { ignoresOtherTypes: true, uncheckedTypes }),
-      ...(isAgent && checked.health?.healthy === false && { retries: this.#retries.done }),
-      ...(unchanged.length > 0 && { unchanged }),
-      ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
-      ...(drift.length > 0 && {
-        drift,
-        driftTypes: all.flatMap(([types, each]) => (drifted.includes(each) ? types : [])),
-      }),
-      ...(editsKeptIn.length > 0 && { editsKeptIn }),
-      ...(notServing.length > 0 && { notServing }),
-      ...(heldUp.length > 0 && { heldUp }),
-    };
+    return reportOn([...this.#handled], this.window, this.#retries.done);
   }
 
   async close(): Promise<void> {
