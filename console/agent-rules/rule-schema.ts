@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
+import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { entityIdSchema } from '../../messaging/wire/schemas/model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { choice, durationMs, list, path, text } from '../presentation/value-schemas.js';
@@ -119,16 +120,24 @@ export const rulesSchema: z.ZodType<ApplyRules> = z
   .refine((all) => Object.keys(all).length > 0, 'must name at least one config type')
   .transform((all, context) => {
     const named = Object.entries(all).map(([name, each]) => [name, { ...each, types: each.types ?? name }] as const);
-    const owners = new Map<string, string>();
-    for (const [name, { types, files }] of named) {
-      const claim = (what: string, key: string, message: string): void => {
-        if (owners.has(what))
-          context.addIssue({ code: 'custom', path: [name, key], message: `${message} ${owners.get(what)}` });
-        owners.set(what, name);
-      };
-      for (const each of files)
-        claim(each.path, 'file', `${files.length > 1 ? `${each.path} ` : ''}is also the file of`);
-      for (const type of [types].flat()) claim(type, 'types', `has ${type}, which already belongs to`);
-    }
-    return Object.fromEntries(named);
+    const rules = Object.fromEntries(named);
+    for (const conflict of conflictsIn(rules)) context.addIssue({ code: 'custom', ...conflict });
+    return rules;
   });
+
+/** The files and the types that two rules name, and the names that no rule can have. */
+export function conflictsIn(rules: ApplyRules): readonly { readonly path: string[]; readonly message: string }[] {
+  const conflicts: { path: string[]; message: string }[] = [];
+  const owners = new Map([[rulesType, 'the agent itself']]);
+  for (const [name, { types, files }] of Object.entries(rules)) {
+    const claim = (what: string, key: string, message: string): void => {
+      if (owners.has(what)) conflicts.push({ path: [name, key], message: `${message} ${owners.get(what)}` });
+      owners.set(what, name);
+    };
+    // The name is that of a folder in the data directory.
+    if (name === '.' || name === '..') conflicts.push({ path: [name], message: 'cannot be the name of a rule' });
+    for (const each of files) claim(each.path, 'file', `${files.length > 1 ? `${each.path} ` : ''}is also the file of`);
+    for (const type of [types].flat()) claim(type, 'types', `has ${type}, which already belongs to`);
+  }
+  return conflicts;
+}

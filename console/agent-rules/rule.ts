@@ -1,4 +1,5 @@
 import type { ConfigTypes } from '../../messaging/clients/router/config/effective-config.js';
+import { dataHashOf } from '../../messaging/wire/kinds/config.js';
 
 export interface FileRule {
   /** An absolute path. */
@@ -61,3 +62,8 @@ export const claimsOf = (rules: ApplyRules) => ({
   ruleFiles: Object.values(rules).flatMap((rule) => scopeOf(rule).files),
   ruleFolders: Object.values(rules).flatMap(({ folder }) => folder?.path ?? []),
 });
+
+export const typesOf = ({ types }: ApplyRule): readonly string[] => [types].flat();
+
+/** Does not depend on how the rule is written, or on where. */
+export const hashOfRule = (rule: ApplyRule): string => dataHashOf(JSON.parse(JSON.stringify(rule))).slice(0, 12);

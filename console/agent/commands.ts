@@ -83,6 +83,7 @@ export class CommandError extends StepError {
 export class RuleCommands {
   /** The files that the rule names. */
   readonly paths: readonly string[];
+  hasReloaded = false;
   readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;
   readonly #context: RuleContext;
@@ -286,6 +287,7 @@ export class RuleCommands {
 
   async reload(call: Call): Promise<void> {
     const { reload, health, healthDelay } = this.#rule;
+    this.hasReloaded = true;
     await this.#run('reload', reload, { ...call, mayStartDaemon: true, stopsAtError: false });
     // Most reload commands only send a signal, so an immediate health check would still test the old config.
     if (health !== undefined) await sleep(healthDelay, undefined, { signal: call.signal }).catch(() => undefined);

@@ -43,15 +43,7 @@ export async function previewRule(
   const files: RulePreview['files'][number][] = [];
   const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
   if (data === null) return preview;
-  const site = new SiteFiles(scopeOf(rule), { ...context, folder: context.recordFolder }, commands);
-  await site.readRecord();
-  const { loaded } = site.record;
-  const { key } = contentOf(data);
-  // The revision of running data must not show as a difference.
-  const running = loaded !== null && dataKeyOf(loaded) === key ? site.loaded?.revision : undefined;
-  const revision = running || revisionOf(key);
-  // The data that runs is taken to be good.
-  const call = { signal: context.signal, revision, passed: [], good: loaded ?? undefined, isUndo: async () => false };
+  const { site, call } = await trialOn(rule, commands, data, context);
   try {
     const draft = await draftOf(site, commands, data, call);
     const { wanted, present } = draft;
@@ -71,6 +63,26 @@ export async function previewRule(
   } catch (error) {
     return { ...preview, error: reasonOf(error) };
   }
+}
+
+/** @throws StepError if the agent would reject the data */
+export async function testRule(rule: ApplyRule, data: JsonMap, context: PreviewContext): Promise<void> {
+  const commands = new RuleCommands(rule, context);
+  const { site, call } = await trialOn(rule, commands, data, context);
+  await checkDraft(site, commands, await draftOf(site, commands, data, call), call);
+}
+
+async function trialOn(rule: ApplyRule, commands: RuleCommands, data: JsonMap, context: PreviewContext) {
+  const site = new SiteFiles(scopeOf(rule), { ...context, folder: context.recordFolder }, commands);
+  await site.readRecord();
+  const { loaded } = site.record;
+  const { key } = contentOf(data);
+  // The revision of running data must not show as a difference.
+  const running = loaded !== null && dataKeyOf(loaded) === key ? site.loaded?.revision : undefined;
+  const revision = running || revisionOf(key);
+  // The data that runs is taken to be good.
+  const call = { signal: context.signal, revision, passed: [], good: loaded ?? undefined, isUndo: async () => false };
+  return { site, call };
 }
 
 async function diffOf(

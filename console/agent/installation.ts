@@ -7,14 +7,14 @@ import { hostConfigPaths, routerFolder } from '../deploy/layout.js';
 import { RuleCommands, succeeds } from './commands.js';
 import { targetOf } from './file-version.js';
 import { leftBehind } from './left-behind.js';
-import { checkFileRule, checkFolders } from './machine-check.js';
+import { checkFileRule, checkPaths } from './machine-check.js';
 import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
 
 /** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
 export async function describeInstallation(rules: ApplyRules): Promise<Omit<AgentInstallation, 'section'>> {
   for (const [name, { files }] of Object.entries(rules)) for (const each of files) checkFileRule(name, each);
-  checkFolders(rules, [hostConfigPaths.router, routerFolder]);
+  checkPaths(rules, [hostConfigPaths.router, routerFolder]);
   const { ruleFiles, ruleFolders } = claimsOf(rules);
   const left = await leftBehind(rules, routerFolder);
   return {

@@ -33,16 +33,24 @@ export function checkFileRule(rule: string, { path, owner }: FileRule): Owner {
 }
 
 /**
- * Whoever writes a config chooses the names in its folder, and must not reach the agent's own files or another rule's folder.
- * @param own the agent's config file, keys and data directory
+ * Whoever writes a config must not reach the agent's own files, which decide what the agent runs. They also choose the names in
+ * its folder, and must not reach another rule's folder.
+ * @param own the agent's config file, signers, keys and data directory
  * @throws QuorateError `invalid-config`
  */
-export function checkFolders(rules: ApplyRules, own: readonly string[]): void {
+export function checkPaths(rules: ApplyRules, own: readonly string[]): void {
   const folders = Object.entries(rules).flatMap(([rule, { folder }]) => (folder ? { rule, ...folder } : []));
   const overlap = (one: string, other: string): boolean => {
     const [a, b] = [realPathOf(one), realPathOf(other)];
     return a === b || isBelow(a, b) || isBelow(b, a) || isBelow(one, other);
   };
+  for (const [rule, { files }] of Object.entries(rules))
+    for (const { path } of files) {
+      const mine = own.find((each) => overlap(path, resolve(each)));
+      if (mine === undefined) continue;
+      const problem = mine === path ? 'belongs' : `overlaps ${mine}, which belongs`;
+      throw invalidKey(rule, 'file', `${path} ${problem} to the agent itself`, 'Name a file of the program.');
+    }
   for (const { rule, path, owner } of folders) {
     const refusal = (problem: string) =>
       invalidKey(

@@ -10,7 +10,8 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { type ApplyRule, scopeOf } from '../agent-rules/rule.js';
+import type { ReportedRule } from '../../messaging/wire/schemas/rollout.js';
+import { type ApplyRule, hashOfRule, scopeOf } from '../agent-rules/rule.js';
 import { change, type RuleParts } from './change.js';
 import { CommandError, RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
@@ -25,6 +26,8 @@ export class ManagedFiles {
   readonly rule: ApplyRule;
   readonly types: ApplyRule['types'];
   readonly editsFolder: string;
+  isDelivered = false;
+  readonly #hash: string;
   readonly #context: RuleContext;
   readonly #parts: RuleParts;
   /** An aborted call may still be restoring the previous files. */
@@ -41,6 +44,7 @@ export class ManagedFiles {
     const site = new SiteFiles(scopeOf(rule), context, commands);
     this.rule = rule;
     this.types = rule.types;
+    this.#hash = hashOfRule(rule);
     this.editsFolder = site.keeper.folder;
     this.#context = context;
     this.#isReady = isReady;
@@ -69,6 +73,37 @@ export class ManagedFiles {
       const saved = call.passed.includes(call.key) ? site.saved(call.key, data) : undefined;
       return saved === undefined ? change(this.#parts, data, call) : program.restore(call.key, saved, call);
     });
+  }
+
+  get reportedRule(): ReportedRule {
+    return { name: this.#context.name, hash: this.#hash, ...(this.isDelivered && { delivered: true }) };
+  }
+
+  /** Whether the rule's `reload` has run in this process, with whatever result. */
+  get hasReloaded(): boolean {
+    return this.#parts.commands.hasReloaded;
+  }
+
+  /** Makes the next call reload the program, also after a restart. */
+  oweReload(): Promise<void> {
+    const { site } = this.#parts;
+    return this.#inTurn(async () => site.loaded && site.save({ ...site.record, isReloadDue: true })).catch(
+      () => undefined,
+    );
+  }
+
+  /** Loads the files that the program has already, to test a changed `reload`. */
+  async reload(signal: AbortSignal): Promise<void> {
+    const { site, program } = this.#parts;
+    await this.oweReload();
+    return this.#inTurn(async () => program.load(site.record.loaded ?? noConfig.key, 'kept', signal));
+  }
+
+  /** Puts the originals back, whatever `onRemove` says. The rule's `reload` may be the reason for that. */
+  async giveBack(): Promise<void> {
+    await this.#inTurn(() => this.#release({ reason: 'revert', passed: [] }, true)).catch((error: unknown) =>
+      this.#context.log('info', reasonOf(error), { type: this.#context.name }),
+    );
   }
 
   keepReady(keys: readonly string[]): Promise<void> {
@@ -137,14 +172,14 @@ export class ManagedFiles {
   }
 
   /** Ends the management of the files. */
-  async #release({ reason, passed }: Call): Promise<void> {
+  async #release({ reason, passed }: Pick<Call, 'reason' | 'passed'>, isFinal = false): Promise<void> {
     const { site, program } = this.#parts;
     const set = await site.originals(reason !== 'change');
     if (set === undefined) return;
     // A program that was down before its first config cannot reload the originals either. No later change could end that.
     const wasNeverRunning = reason === 'change' && isFirstConfig(passed) && !site.record.suspects?.length;
     await program.restore(noConfig.key, set, { reason }).catch((error: unknown) => {
-      if (!wasNeverRunning || !(error instanceof CommandError)) throw error;
+      if (!(wasNeverRunning || isFinal) || !(error instanceof CommandError)) throw error;
       this.#context.log('info', `restored ${site.names}, but ${reasonOf(error)}`, { type: this.#context.name });
     });
     await site.forget(passed);

@@ -14,14 +14,17 @@ import { verifiedBlocks } from '../../messaging/contents/read.js';
 import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import { type ApplyRules, claimsOf } from '../agent-rules/rule.js';
+import { claimsOf } from '../agent-rules/rule.js';
+import { signedRulesIn } from '../agent-rules/rules-config.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { attributesWarning } from './attributes.js';
 import { previewRule, type RulePreview } from './dry-run.js';
 import { leftBehind } from './left-behind.js';
+import { readRulesRecord, ruleSetOf, type SiteRules } from './rules-record.js';
 
 type Model = Pick<ModelView, 'get' | 'position'>;
 
@@ -37,22 +40,28 @@ export function recordPid(directory: string): Promise<void> {
 
 export async function dryRun(
   context: CommandContext,
-  rules: ApplyRules | undefined,
+  site: SiteRules,
   router: RouterOptions,
   timeoutMs: number | undefined,
 ): Promise<void> {
-  if (rules === undefined)
-    throw usageError('--dry-run needs the rules of an agent', 'Give --config with a file that has `router.apply`.');
+  if (site.signers === undefined && Object.keys(site.local).length === 0)
+    throw usageError(
+      '--dry-run needs the rules of an agent',
+      'Give --config with a file that has `router.apply` or `router.ruleSigners`.',
+    );
   const { out, env, signal } = context;
   const warning = attributesWarning();
   if (warning !== undefined) out.warn(warning);
-  for (const sentence of (await leftBehind(rules, router.dataDirectory)).sentences) out.warn(clean(sentence));
   const folder = makeTemporaryFolder('quorate-dry-run-');
   const previews: RulePreview[] = [];
   try {
     const model = await readModel(context, router, folder, timeoutMs);
     const [fetched, saved] = [folder, router.dataDirectory].map((each) => new PackFile(join(each, packFileName)));
     const blocks = verifiedBlocks((hash) => fetched?.packed(hash) ?? saved?.packed(hash));
+    const delivered = effectiveData(model, router.id, rulesType);
+    const signed = delivered === null ? undefined : signedRulesIn(delivered, blocks);
+    const { rules } = await ruleSetOf(site, signed, readRulesRecord(router.dataDirectory));
+    for (const sentence of (await leftBehind(rules, router.dataDirectory)).sentences) out.warn(clean(sentence));
     for (const [name, rule] of Object.entries(rules)) {
       const recordFolder = join(router.dataDirectory, 'agent', name);
       const about = {

@@ -1,7 +1,6 @@
 /** The settings of a router: `router.apply`, which makes it an agent, and its enrolment token. */
 
 import { existsSync } from 'node:fs';
-import { isAbsolute } from 'node:path';
 import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -22,6 +21,11 @@ export const applySetting = setting({
   schema: rulesSchema.optional(),
 });
 
+export const signersSetting = fileSetting({
+  key: 'router.ruleSigners',
+  describe: "The keys that may sign delivered rules, in the format of OpenSSH's allowed signers",
+});
+
 /**
  * Takes the rules from the given file, or else from the installed config file. Returns null for a plain router.
  * @throws QuorateError `invalid-config`
@@ -38,16 +42,8 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
       remedy: 'docs/guides/agent.md describes that section.',
     });
   const section = file.get('router.apply');
-  for (const type of Object.keys(rules)) {
-    const { file: only, folder, files = {} } = Object(section)[type];
-    const key = folder === undefined || isAbsolute(folder) ? 'file' : 'folder';
-    if (![only ?? [], folder ?? [], Object.keys(files)].flat().every(isAbsolute))
-      throw new QuorateError(
-        'invalid-config',
-        `${file.where('router.apply', [type, key])}: router.apply.${type}.${key} is not an absolute path`,
-        { remedy: 'Give the whole path, because the service runs in another working directory.' },
-      );
-  }
+  const { refuseRelativePaths } = await import('../../agent-rules/rules-config.js');
+  refuseRelativePaths(file, rules);
   const { describeInstallation } = await import('../../agent/installation.js');
   return { ...(await describeInstallation(rules)), section: given === undefined ? undefined : section };
 }

@@ -24,6 +24,9 @@ export const configKind = defineKind({
   references: ({ type }) => [{ kind: 'configType', id: type }],
 });
 
+/** The type of the config that holds an agent's rules, together with their signature. */
+export const rulesType = 'quorate-rules.v1';
+
 const configsMax = 32;
 
 /**

@@ -79,6 +79,16 @@ export const programSchema = z.object({
 });
 export type Program = z.infer<typeof programSchema>;
 
+/** A rule that an agent runs. */
+export const reportedRuleSchema = z.object({
+  name: entityIdSchema,
+  /** Equal for rules with equal settings. */
+  hash: z.string().max(16),
+  /** True if it comes from a signed config, and not from the agent's config file. */
+  delivered: z.boolean().optional(),
+});
+export type ReportedRule = z.infer<typeof reportedRuleSchema>;
+
 /** The time at which a window opens, in milliseconds since 1970. Null if the router does not know the time zone. */
 const untilSchema = z.number().nullable();
 
@@ -156,6 +166,13 @@ export const appliedSchema = z.object({
   retries: z.int().min(0).optional(),
   /** Present, also if it is empty, if the router would keep a window. */
   window: windowReportSchema.optional(),
+  /** Only from an agent of 0.13.0 or later: the rules that it runs. */
+  rules: z.array(reportedRuleSchema).max(configTypesReportedMax).optional(),
+  /**
+   * Present, also if it is empty, if the agent has signers for delivered rules. It lists the types of the programs that have a
+   * config, and whose rule the last delivery has added or changed.
+   */
+  testingRules: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

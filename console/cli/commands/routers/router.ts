@@ -20,7 +20,7 @@ import {
   setting,
 } from '../../config/common.js';
 import { settingNames } from '../../config/setting.js';
-import { applySetting } from '../../flags/router.js';
+import { applySetting, signersSetting } from '../../flags/router.js';
 import { defineCommand } from '../../framework/command.js';
 import { routerLog, runDaemon } from '../../framework/signals.js';
 
@@ -28,7 +28,7 @@ export const routerCommand = defineCommand({
   path: ['router'],
   summary: 'Run a router that follows the model, and can apply its configs to any program',
   description:
-    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes the configs to files, reloads your program, checks its health, and restores the previous files after a failure. See docs/guides/agent.md.\nTo list the routers of a cluster, use `quorate routers`.',
+    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` or `router.ruleSigners` in the config file, it is an agent: it writes the configs to files, reloads your program, checks its health, and restores the previous files after a failure. See docs/guides/agent.md.\nTo list the routers of a cluster, use `quorate routers`.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -62,6 +62,7 @@ export const routerCommand = defineCommand({
       schema: durationMs(5_000, keepaliveMaxMs).optional(),
     }),
     apply: applySetting,
+    ruleSigners: signersSetting,
     dryRun: dryRunSetting("Render and check the agent's files, show how they differ, and change nothing"),
     timeoutMs: setting({
       flag: 'timeout',
@@ -97,10 +98,11 @@ export const routerCommand = defineCommand({
       keepaliveMs: given.keepaliveMs,
     };
     const { dryRun, recordPid } = await import('../../../agent/preview.js');
-    const { checkFolders } = await import('../../../agent/machine-check.js');
+    const { checkPaths } = await import('../../../agent/machine-check.js');
     const { credsFile, nkeySeedFile, passwordFile, tokenFile, tlsCa, tlsCert, tlsKey } = given;
     const own = [
       context.configFile,
+      given.ruleSigners,
       given.dataDirectory,
       credsFile,
       nkeySeedFile,
@@ -110,11 +112,13 @@ export const routerCommand = defineCommand({
       tlsCert,
       tlsKey,
     ];
-    checkFolders(
-      given.apply ?? {},
-      own.filter((each) => each !== undefined),
-    );
-    if (given.dryRun) return dryRun(context, given.apply, options, given.timeoutMs);
+    const site = {
+      local: given.apply ?? {},
+      signers: given.ruleSigners,
+      ownPaths: own.filter((each) => each !== undefined),
+    };
+    checkPaths(site.local, site.ownPaths);
+    if (given.dryRun) return dryRun(context, site, options, given.timeoutMs);
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
@@ -131,7 +135,7 @@ export const routerCommand = defineCommand({
       const { runRouterAgent } = await import('../../../../messaging/clients/router/index.js');
       const { Agent } = await import('../../../agent/index.js');
       const { id: routerId, dataDirectory } = given;
-      const agent = new Agent(given.apply ?? {}, { routerId, dataDirectory, env: context.env, log });
+      const agent = await Agent.open(site, { routerId, dataDirectory, env: context.env, log });
       await runRouterAgent({
         ...options,
         signal: daemon.stop,

@@ -11,7 +11,7 @@ import { type ApplyReason, defaultTimes, type HandlerCalls } from './config-hand
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { dataOfType } from './data-by-type.js';
-import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
+import { nextTask, plan, retry, retryRefused, routineCheck, type Task, takeResult, want } from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
 import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, withRecord } from './guard-state.js';
 import { runsOriginals } from './originals.js';
@@ -38,6 +38,10 @@ export interface ConfigGuardOptions {
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
   readonly onChange: () => void;
+}
+
+export interface Work extends Pick<Task, 'atMs' | 'isRepeat'> {
+  readonly run: () => Promise<unknown>;
 }
 
 const stableKeysMax = 16;
@@ -94,6 +98,15 @@ export class ConfigGuard {
     return refusal ? { state: 'refused', reason: refusal.reason } : { state: 'running' };
   }
 
+  get wanted(): Content | null {
+    return this.#state.wanted;
+  }
+
+  /** Why the wanted data was rejected. */
+  get refusal(): string | undefined {
+    return this.#state.rejected.get(this.#state.wanted?.key ?? '')?.outcome?.reason;
+  }
+
   get contents(): readonly (Content | null)[] {
     return [this.#state.running, this.#state.wanted, ...this.#state.probation.map(({ content }) => content)];
   }
@@ -105,7 +118,8 @@ export class ConfigGuard {
   /** Whether the program has had a config, and now runs without one although the router is enabled. */
   get hasLostConfig(): boolean {
     const { record, running } = this.#state;
-    return record.hasRun === true && running?.data === null && !this.#options.store.disabled;
+    const { store, calls } = this.#options;
+    return record.hasRun === true && running?.data === null && !store.disabled && !calls.traits.worksWithoutConfig;
   }
 
   /** Whether the reported health is older than its interval allows. If so, the end of that is reported too. */
@@ -134,6 +148,7 @@ export class ConfigGuard {
     const { checkAtMs } = this.#state;
     this.#watchedUntilMs = Math.max(this.#watchedUntilMs, nowMs + durationMs);
     if (checkAtMs < Infinity) this.#enter({ ...this.#state, checkAtMs: Math.min(checkAtMs, nowMs) });
+    this.#enter(retryRefused(this.#state));
   }
 
   /** The data that waits for the window, once a controller has said that it must. */
@@ -180,7 +195,7 @@ export class ConfigGuard {
   }
 
   /** Reports the verdict on the wanted data if there is one, and returns the most urgent work. */
-  next(): { readonly atMs: number; readonly run: () => Promise<unknown> } | undefined {
+  next(): Work | undefined {
     const { store, needsModel, settle } = this.#options;
     if (needsModel && this.#state.wanted === null && !store.disabled) return undefined;
     const [state, ...verdicts] = plan(this.#state, this.#context());
@@ -188,7 +203,16 @@ export class ConfigGuard {
     for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
     this.#askAboutUrgency().catch(() => {});
     const task = nextTask(this.#state, this.#context());
-    return task && { atMs: task.atMs, run: () => this.#run(task) };
+    return task && this.#workOf(task);
+  }
+
+  /** A health check that need not be due. Undefined while it is unknown what the program runs. */
+  check(): Work | undefined {
+    return this.#state.running === null ? undefined : this.#workOf(routineCheck(0));
+  }
+
+  #workOf(task: Task): Work {
+    return { atMs: task.atMs, isRepeat: task.isRepeat, run: () => this.#run(task) };
   }
 
   #context(): GuardContext {

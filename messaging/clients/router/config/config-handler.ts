@@ -5,10 +5,11 @@ import { type Blocks, noBlocks } from '../../../contents/read.js';
 import { formatDuration } from '../../../util/words.js';
 import { QuorateError } from '../../../wire/errors.js';
 import type { JsonMap } from '../../../wire/kinds/document.js';
-import type { ApplyStep, RouterHealth } from '../../../wire/schemas/rollout.js';
+import type { ApplyStep, ReportedRule, RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
+import type { ConfigRecord, Content } from './config-store.js';
 import type { ConfigTypes } from './effective-config.js';
 
 /** `start`: saved data after a restart. `change`: data from the model. `revert`: earlier data, because a change failed. */
@@ -91,8 +92,56 @@ export interface RenderingHandler extends ConfigHandler {
     readonly hasFiles?: boolean;
     /** The types whose running data gives the same files as their data before it. */
     readonly unchanged?: readonly string[];
+    readonly reportedRule?: ReportedRule | undefined;
+    /** Only for the handler of delivered rules. */
+    readonly supervisor?: Supervisor;
   };
   apply(data: JsonMap | undefined, context: ConfigContext & ApplyCall): void | Promise<void>;
+}
+
+export interface Supervisor {
+  /** Called once, before any other method. */
+  supervise(programs: Programs): void;
+  /** That of the running rules, which replaces the handler's own. */
+  readonly probationMs: number;
+  /** See `testingRules` in the report. */
+  readonly testing: readonly string[] | undefined;
+}
+
+export interface ProgramState {
+  /** Whether the model has a config for it; undefined until the model is known. */
+  readonly hasConfig: boolean | undefined;
+  /** The data that it should run. */
+  readonly wanted: Content | null;
+  readonly isStaged: boolean;
+  readonly isRunningConfig: boolean;
+  readonly health: RouterHealth | undefined;
+  /** Why it does not run the wanted data, or keeps the files of an earlier rule. */
+  readonly refusal: string | undefined;
+  readonly checkpoint: Checkpoint;
+}
+
+/** The data that a program runs and may go back to. */
+export type Checkpoint = Readonly<Pick<ConfigRecord, 'good' | 'latest' | 'unverified'>>;
+
+/**
+ * The other handlers of a router, each named by one of its types. Only one change is tried at a time, so they do not run during
+ * a call of the supervisor unless it asks for that.
+ */
+export interface Programs {
+  stateOf(type: string): ProgramState | undefined;
+  /**
+   * Adds a handler, or replaces the one with the same types. It tries rejected data again.
+   * @param from where it begins. Without that, it takes its data outside the window too.
+   */
+  start(types: ConfigTypes, handler: RenderingHandler, from?: Checkpoint): void;
+  /** @param from what a later handler of these types begins with */
+  remove(type: string, from?: Checkpoint): void;
+  /** Suspends a handler, and removes it after that time. If its configs are gone by then, it first follows that. */
+  retire(type: string, withinMs: number): void;
+  /** Lets the handlers take their data. What they have rejected is not tried again. */
+  settle(types: readonly string[], signal: AbortSignal): Promise<void>;
+  checkHealth(type: string): Promise<void>;
 }
 
 export const defaultTimes = {
@@ -134,6 +183,8 @@ export interface HandlerTraits {
   readonly hasOriginals: boolean;
   readonly hasFiles: boolean;
   readonly keepsRemoved: boolean;
+  /** Set for delivered rules. Without them, the local rules run, so nothing is lost. */
+  readonly worksWithoutConfig?: boolean;
 }
 
 export class HandlerCalls {
@@ -163,11 +214,12 @@ export class HandlerCalls {
   }
 
   get traits(): HandlerTraits {
-    const { types = [], hasOriginals = false, hasFiles = false } = this.rendering ?? {};
+    const { types = [], hasOriginals = false, hasFiles = false, supervisor } = this.rendering ?? {};
     const renderedTypes = typeof types === 'string' ? [] : types;
     const keepsRemoved = this.#handler.onRemove === 'keep';
     return {
-      times: this.times,
+      times: supervisor ? { ...this.times, probationMs: supervisor.probationMs } : this.times,
+      worksWithoutConfig: supervisor !== undefined,
       renders: this.rendering !== undefined,
       renderedTypes,
       hasOriginals,

@@ -3,6 +3,7 @@
  * only one change is tried at a time, and a loss of health, of contact or of the process has one suspect.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { QuorateError, validate } from '../../../wire/errors.js';
 import { openingText } from '../../../wire/kinds/window.js';
 import type { Position } from '../../../wire/position.js';
@@ -16,8 +17,14 @@ import type { RouterLogCodeName } from '../log-codes.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import type { RouterLog } from '../options.js';
 import type { RouterPhase } from '../sync/turn.js';
-import { ConfigGuard } from './config-guard.js';
-import { type ConfigHandler, HandlerCalls } from './config-handler.js';
+import { ConfigGuard, type Work } from './config-guard.js';
+import {
+  type Checkpoint,
+  type ConfigHandler,
+  HandlerCalls,
+  type ProgramState,
+  type Programs,
+} from './config-handler.js';
 import { type Reported, reportOn } from './config-report.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
@@ -50,10 +57,29 @@ interface Handled extends Reported {
   /** Only for an agent. */
   readonly notices: RuleNotices | undefined;
   guard?: ConfigGuard;
+  begun?: Promise<void>;
+  /** Undefined until the model is known. */
+  hasConfig?: boolean;
+  /** Set while the handler is retired: see {@link Programs.retire}. */
+  endsAtMs?: number;
   /** The key of its data from the time when the router had never applied a config; null once other data has come. */
   firstKey?: string | null;
   /** The key of the data whose wait was logged last. */
   loggedKey?: string | undefined;
+}
+
+const isSuspended = ({ endsAtMs, hasConfig }: Handled): boolean => endsAtMs !== undefined && hasConfig !== false;
+
+function stateOf({ guard, versions, hasConfig }: Handled, { good, latest, unverified }: Checkpoint): ProgramState {
+  return {
+    hasConfig,
+    wanted: guard?.wanted ?? null,
+    isStaged: versions.isStaged,
+    isRunningConfig: guard?.ran?.data != null,
+    health: guard?.health,
+    refusal: guard?.refusal,
+    checkpoint: { good, latest, unverified },
+  };
 }
 
 export class ConfigRunner {
@@ -64,6 +90,8 @@ export class ConfigRunner {
   #loading: Promise<void> | null = null;
   #cancelWait = (): void => {};
   #isRunning = false;
+  /** Set if a handler may have got work since the loop has looked at it. */
+  #isStale = false;
   #wasNewAtStart: boolean | undefined;
   #waits = '';
   readonly #retries = { asked: 0, done: 0 };
@@ -84,25 +112,81 @@ export class ConfigRunner {
       throw new QuorateError('invalid-config', `the router cannot add a handler for the config type ${type}`, {
         remedy: `Call onConfig once for each type, and for at most ${configTypesReportedMax} types.`,
       });
+    const handled = this.#start(type, handler);
+    return () => {
+      if (this.#handled.get(type) === handled) this.#end(type, handled);
+    };
+  }
+
+  /** @param versions those of the handler that this one replaces */
+  #start(type: ConfigTypes, handler: ConfigHandler, versions?: ConfigVersions, prepare?: () => void): Handled {
     const calls = new HandlerCalls(handler, this.#options.clock, this.#options.contents.blocks);
     const notices = calls.rendering && new RuleNotices([type].flat(), calls.rendering, this.#options);
-    const handled: Handled = { calls, notices, versions: new ConfigVersions({ ...this.#options, types: type }) };
+    const handled: Handled = {
+      calls,
+      notices,
+      versions: versions ?? new ConfigVersions({ ...this.#options, types: type }),
+    };
     this.#handled.set(type, handled);
+    calls.rendering?.supervisor?.supervise(this.#programs);
     this.#loading ??= this.#store.load();
-    void this.#loading.then(async () => {
+    handled.begun = this.#loading.then(async () => {
       const key = calls.rendering?.runningKey && (await calls.rendering.runningKey());
       if (key !== undefined) this.#store.inherit(type, key, [...this.#handled.keys()].flat());
+      prepare?.();
       this.#begin(type, handled);
     });
     this.#options.onProgress();
-    return () => {
-      if (this.#handled.get(type) !== handled) return;
-      this.#remove(type, handled);
-      void this.#loading?.then(() => this.#store.save());
-      this.#options.onProgress();
-      this.#wake();
-    };
+    return handled;
   }
+
+  #end(type: ConfigTypes, handled: Handled): void {
+    this.#remove(type, handled);
+    void this.#loading?.then(() => this.#store.save());
+    this.#options.onProgress();
+    this.#wake();
+  }
+
+  #entryOf(type: string) {
+    return this.#handled.entries().find(([types]) => [types].flat().includes(type));
+  }
+
+  readonly #programs: Programs = {
+    stateOf: (type) => {
+      const entry = this.#entryOf(type);
+      return entry && stateOf(entry[1], this.#store.recordOf(entry[0]));
+    },
+    start: (types, handler, from) => {
+      const [key = types, former] = this.#handled.entries().find(([each]) => isDeepStrictEqual(each, types)) ?? [];
+      if (former) this.#remove(key, former);
+      const prepare = () => Object.assign(this.#store.recordOf(key), { failures: [] }, from);
+      const handled = this.#start(key, handler, former?.versions, prepare);
+      if (from === undefined) handled.begun = handled.begun?.then(() => handled.guard?.hurry());
+    },
+    remove: (type, from) => {
+      const entry = this.#entryOf(type);
+      if (entry === undefined) return;
+      this.#end(...entry);
+      if (from) Object.assign(this.#store.recordOf(entry[0]), from);
+    },
+    retire: (type, withinMs) => {
+      const [, handled] = this.#entryOf(type) ?? [];
+      if (handled) handled.endsAtMs ??= this.#options.clock.now() + withinMs;
+    },
+    settle: async (types, signal) => {
+      const all = types.map((type) => this.#entryOf(type)?.[1]).filter((each) => each !== undefined);
+      for (const { begun } of all) await begun;
+      for (let isBusy = true; isBusy; signal.throwIfAborted()) {
+        isBusy = false;
+        for (const each of all) if (await this.#advance(each)) isBusy = true;
+      }
+    },
+    checkHealth: async (type) => {
+      const [, handled] = this.#entryOf(type) ?? [];
+      const work = handled?.guard?.check();
+      if (handled && work) await this.#take(handled, work);
+    },
+  };
 
   push({ entity, position, source }: RouterChange): void {
     if (concernsConfigsOf(this.#options.router, entity)) this.#follow(position, source);
@@ -142,7 +226,8 @@ export class ConfigRunner {
 
   /** Undefined if there is no handler. */
   report(): Applied | undefined {
-    return reportOn([...this.#handled], this.window, this.#retries.done);
+    const active = [...this.#handled].filter(([, each]) => !isSuspended(each));
+    return reportOn(active, this.window, this.#retries.done);
   }
 
   async close(): Promise<void> {
@@ -191,6 +276,7 @@ export class ConfigRunner {
       if (guard === undefined) continue;
       // A router that was away when it was disabled learns that only from the refusal of its hello.
       this.#store.disabled = isRefused() ?? this.#store.disabled;
+      if (this.#store.disabled) handled.hasConfig = false;
       if (position === null) continue;
       const record = this.#store.recordOf(type);
       const content = versions.follow(position, record, source);
@@ -202,7 +288,8 @@ export class ConfigRunner {
       if (this.#store.hasNeverRun || (this.#wasNewAtStart && handled.firstKey === undefined))
         handled.firstKey = content.key;
       else if (handled.firstKey !== content.key) handled.firstKey = null;
-      if (!this.#options.contents.has(content.data)) continue;
+      handled.hasConfig = content.data !== null && !this.#store.disabled;
+      if (isSuspended(handled) || !this.#options.contents.has(content.data)) continue;
       guard.want(content, position, state, versions.isStaged, handled.firstKey !== null);
       if (state === 'disabled') this.#store.disabled = true;
     }
@@ -210,6 +297,7 @@ export class ConfigRunner {
   }
 
   #wake(): void {
+    this.#isStale = true;
     if (this.#isRunning || this.#loading === null) return;
     this.#isRunning = true;
     // A handler must not run while the client is in the middle of updating the model.
@@ -236,30 +324,55 @@ export class ConfigRunner {
     this.#waits = text;
   }
 
+  async #take({ guard, calls }: Handled, work: Work): Promise<void> {
+    const ran = guard?.ran?.key;
+    await work.run().catch((error: unknown) => {
+      if (calls.isStopped) return;
+      const code = 'router.message.failed' satisfies RouterLogCodeName;
+      this.#options.log('error', 'a config could not be handled', { code, error: reasonOf(error) });
+      return calls.within(calls.times.healthIntervalMs).catch(() => {});
+    });
+    if (guard?.ran?.key === ran) return;
+    for (const other of this.#handled.values())
+      if (other.guard !== guard) other.guard?.watchFor(calls.traits.times.probationMs);
+  }
+
+  /** Takes the next step towards the wanted data, if one is due. A retired handler does not wait for the window. */
+  async #advance(handled: Handled): Promise<boolean> {
+    if (isSuspended(handled) || handled.calls.isStopped) return false;
+    if (handled.endsAtMs !== undefined) handled.guard?.hurry();
+    const work = handled.guard?.next();
+    if (work === undefined || work.isRepeat || work.atMs > this.#options.clock.now()) return false;
+    await this.#take(handled, work);
+    return true;
+  }
+
+  /** Returns when the handler is to be looked at again. */
+  async #step(type: ConfigTypes, handled: Handled): Promise<number> {
+    const { guard, versions, endsAtMs } = handled;
+    const nowMs = this.#options.clock.now();
+    if (endsAtMs !== undefined) {
+      if (await this.#advance(handled)) return nowMs;
+      if (isSuspended(handled) && nowMs < endsAtMs) return endsAtMs;
+      this.#end(type, handled);
+      return Infinity;
+    }
+    const work = guard?.next();
+    if (guard) versions.releaseHolds(this.#store.recordOf(type));
+    if (work !== undefined && work.atMs <= nowMs) await this.#take(handled, work);
+    return work?.atMs ?? Infinity;
+  }
+
   /** Gives each type one step in turn, until no work is due. */
   async #run(): Promise<void> {
-    const { clock, log } = this.#options;
+    const { clock } = this.#options;
     this.#cancelWait();
     let nextAtMs: number;
     do {
+      this.#isStale = false;
       nextAtMs = Infinity;
-      for (const [type, { guard, calls, versions }] of this.#handled) {
-        const work = guard?.next();
-        if (guard) versions.releaseHolds(this.#store.recordOf(type));
-        nextAtMs = Math.min(nextAtMs, work?.atMs ?? Infinity);
-        if (work === undefined || work.atMs > clock.now()) continue;
-        const ran = guard?.ran?.key;
-        await work.run().catch((error: unknown) => {
-          if (calls.isStopped) return;
-          const code = 'router.message.failed' satisfies RouterLogCodeName;
-          log('error', 'a config could not be handled', { code, error: reasonOf(error) });
-          return calls.within(calls.times.healthIntervalMs).catch(() => {});
-        });
-        if (guard?.ran?.key === ran) continue;
-        for (const other of this.#handled.values())
-          if (other.guard !== guard) other.guard?.watchFor(calls.times.probationMs);
-      }
-    } while (nextAtMs <= clock.now());
+      for (const [type, handled] of this.#handled) nextAtMs = Math.min(nextAtMs, await this.#step(type, handled));
+    } while (this.#isStale || nextAtMs <= clock.now());
     this.#isRunning = false;
     for (const { guard, notices } of this.#handled.values()) notices?.noteStanding(guard?.standing);
     this.#noteWaits();

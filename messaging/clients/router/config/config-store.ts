@@ -11,6 +11,7 @@ import { hasReferences } from '../../../contents/references.js';
 import { isNotFound, replaceFile } from '../../../files/atomic-file.js';
 import { SerialQueue } from '../../../util/serial-queue.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
+import { rulesType } from '../../../wire/kinds/config.js';
 import { isJsonMap, type JsonMap } from '../../../wire/kinds/document.js';
 import { canonicalJson } from '../../../wire/model/entity-hash.js';
 import { positionSchema } from '../../../wire/position.js';
@@ -126,8 +127,11 @@ export class ConfigStore {
     }
   }
 
+  /** Rules alone configure no program. */
   get hasNeverRun(): boolean {
-    return this.#records.every(({ hasRun, good, latest }) => !hasRun && good?.data == null && latest?.data == null);
+    return this.#records.every(
+      ({ type, hasRun, good, latest }) => type === rulesType || (!hasRun && good?.data == null && latest?.data == null),
+    );
   }
 
   /** The caller changes the record in place, and then calls {@link save}. */

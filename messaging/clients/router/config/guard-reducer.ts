@@ -51,7 +51,12 @@ import { isPromptUndo, mustWait, withChangeNoted, withIllnessNoted } from './win
 import { type Relapse, relapseOf } from './withdrawn.js';
 
 /** Work that takes the guard out of the phase `idle`. */
-export type Task = { readonly atMs: number; readonly begin: (state: GuardState, context: GuardContext) => GuardState };
+export interface Task {
+  readonly atMs: number;
+  readonly begin: (state: GuardState, context: GuardContext) => GuardState;
+  /** Set for a routine check, and for a further attempt at what has failed. */
+  readonly isRepeat?: boolean;
+}
 
 /** The next state, and the verdicts to report. */
 export type Step = readonly [GuardState, ...{ readonly key: string; readonly outcome: Outcome }[]];
@@ -69,6 +74,15 @@ export function retry(state: GuardState): GuardState {
   return { ...withoutFailures(state), ...due, running, probation: verifiedTrials(state) };
 }
 
+/** Another program has changed. It may have written a file, such as a certificate, that `render` or `check` has missed. */
+export function retryRefused(state: GuardState): GuardState {
+  const failure = failureOf(state, state.wanted?.key);
+  const isHarmless = failure?.cause === 'threw' && (failure.step === 'render' || failure.step === 'check');
+  return isHarmless ? withAttempt(state, failure.key, { atMs: 0 }) : state;
+}
+
+export const routineCheck = (atMs: number): Task => ({ begin: (now) => beginCheck(now, null), atMs, isRepeat: true });
+
 function beginCheck(state: GuardState, candidate: Content | null): GuardState {
   const isResumed = candidate !== null && candidate === state.resumed && !state.rejected.has(candidate.key);
   return { ...state, phase: { name: 'checking', candidate, isResumed } };
@@ -84,8 +98,13 @@ export function nextTask(state: GuardState, context: GuardContext): Task | undef
   const tasks: Task[] = [];
   const { lookAtMs } = state.restore;
   if (base !== null && lookAtMs !== undefined)
-    tasks.push({ begin: (now) => ({ ...now, phase: { name: 'awaiting-start', base } }), atMs: lookAtMs });
-  if (base !== null && base.key !== state.running?.key) tasks.push({ begin: beginRestore, atMs: state.restore.atMs });
+    tasks.push({
+      begin: (now) => ({ ...now, phase: { name: 'awaiting-start', base } }),
+      atMs: lookAtMs,
+      isRepeat: true,
+    });
+  if (base !== null && base.key !== state.running?.key)
+    tasks.push({ begin: beginRestore, atMs: state.restore.atMs, isRepeat: state.restore.attempts > 0 });
   if (context.renders && mayRefresh(state)) tasks.push({ begin: beginRefresh, atMs: 0 });
   // The wall clock may be set while the router waits.
   const opensAtMs = mustWait(state, context)
@@ -93,10 +112,11 @@ export function nextTask(state: GuardState, context: GuardContext): Task | undef
     : 0;
   for (const content of context.isDisabled ? [] : [state.resumed, state.wanted]) {
     if (content === null || content.key === base?.key) continue;
-    const atMs = Math.max(state.rejected.get(content.key)?.atMs ?? 0, content === state.resumed ? 0 : opensAtMs);
-    tasks.push({ begin: (now) => beginCheck(now, content), atMs });
+    const retryAtMs = state.rejected.get(content.key)?.atMs ?? 0;
+    const atMs = Math.max(retryAtMs, content === state.resumed ? 0 : opensAtMs);
+    tasks.push({ begin: (now) => beginCheck(now, content), atMs, isRepeat: retryAtMs > 0 });
   }
-  if (state.running !== null) tasks.push({ begin: (now) => beginCheck(now, null), atMs: state.checkAtMs });
+  if (state.running !== null) tasks.push(routineCheck(state.checkAtMs));
   return tasks.find(({ atMs }) => atMs <= context.nowMs) ?? tasks.sort((one, other) => one.atMs - other.atMs)[0];
 }
 
@@ -226,7 +246,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     if (failure?.final === true || state.health?.healthy !== false) state = withAttempt(state, key, { atMs: 0 });
     const isRetryDue = (state.rejected.get(key)?.atMs ?? Infinity) <= context.nowMs;
     // Data that has worked is not exchanged for no config at all, which could serve nothing.
-    const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
+    const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null || context.worksWithoutConfig;
     const isSuspect = trial && blame({ workedBefore: trial.wasHealthy, wasSuspected: false }, 'unknown') !== 'none';
     if (isSuspect && hasEarlierData && !isRetryDue && state.probationEndsAtMs < Infinity)
       return goBack(state, trial, unhealthy(health), context);

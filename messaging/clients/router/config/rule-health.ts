@@ -1,4 +1,5 @@
 /** Reports the health of several rules or handlers. Those without a config are listed apart. Pure. */
+import { rulesType } from '../../../wire/kinds/config.js';
 import {
   type Applied,
   type Program,
@@ -18,11 +19,21 @@ export interface RuleHealth {
 
 /** The fields of a router's report. */
 export function healthOfRules(rules: readonly RuleHealth[]): Pick<Applied, 'health' | 'idle' | 'programs'> {
-  if (rules.length === 1) return worstHealthOf(rules);
+  if (rules.length === 1) return routerHealthOf(rules, rules);
   const { idle = [], active = idle } = Object.groupBy(rules, ({ isIdle }) => (isIdle ? 'idle' : 'active'));
   const programs = active.map(named);
   const isListed = idle.some(({ health, rejects }) => health || rejects?.length);
-  return { ...worstHealthOf(programs), programs, ...(isListed && { idle: idle.map(named) }) };
+  return { ...routerHealthOf(programs, rules), programs, ...(isListed && { idle: idle.map(named) }) };
+}
+
+/**
+ * A router is not known to be healthy while a program has rejected its first config and may serve nothing, nor if only its
+ * delivered rules are.
+ */
+function routerHealthOf(counted: readonly (Program | RuleHealth)[], all: readonly RuleHealth[]) {
+  const isProgram = ({ types }: Pick<RuleHealth, 'types'>): boolean => !types.includes(rulesType);
+  const isUnknown = all.some((each) => isProgram(each) && each.isIdle && each.rejects?.length && !each.health);
+  return worstHealthOf(counted.filter((each) => each.health?.healthy === false || (isProgram(each) && !isUnknown)));
 }
 
 function named({ types, health, isUnchecked, rejects = [] }: RuleHealth): Program {

@@ -4,7 +4,7 @@ import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { checkFolders } from '../../../../console/agent/machine-check.js';
+import { checkPaths } from '../../../../console/agent/machine-check.js';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
 import type { ApplyRule } from '../../../../console/agent-rules/rule.js';
 import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
@@ -258,7 +258,7 @@ test("a folder may hold neither the agent's own files nor another rule's folder"
     (...folders: string[]) =>
     () => {
       const rules = folders.map((each) => [each, { files: [], folder: { path: at(each), field: 'files' } }]);
-      checkFolders(Object.fromEntries(rules), [at('etc/agent.yaml'), at('data')]);
+      checkPaths(Object.fromEntries(rules), [at('etc/agent.yaml'), at('data')]);
     };
   for (const folders of [['etc'], ['alias'], [''], ['data/agent'], ['web', 'web/sub'], ['etc/agent.yaml']])
     t.throws(check(...folders), { code: 'invalid-config' }, folders.join());

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { handlerFor } from '../../../../console/agent/index.js';
+import { handlerFor } from '../../../../console/agent/handler.js';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
 import type { ShellResult } from '../../../../console/agent/shell.js';
 import type { ApplyRule } from '../../../../console/agent-rules/rule.js';

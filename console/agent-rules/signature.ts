@@ -1,0 +1,91 @@
+/** Verifies the signature of delivered rules with OpenSSH's `ssh-keygen`, as git does for a signed commit. */
+import { execFile } from 'node:child_process';
+import { readTextFile } from '../../messaging/files/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+
+export interface SignedRules {
+  readonly rules: Buffer;
+  readonly signature: string;
+}
+
+const namespace = 'quorate-rules';
+const timeoutMs = 30_000;
+/** The shell's exit code for a missing program. */
+const notFound = 127;
+/** The signature goes through a pipe, so that verifying needs no free space. */
+const script = 'cat | { printf %s "$SIGNATURE" | ssh-keygen -Y "$@" -s /dev/fd/3 3<&0 <&4; } 4<&0';
+
+export const signingCommand = `ssh-keygen -Y sign -n ${namespace} -f KEY <rules.yaml >rules.yaml.sig`;
+
+/** @throws QuorateError `check-failed` if the program has given no verdict */
+function keygen(words: readonly string[], { rules, signature }: SignedRules) {
+  const { promise, resolve, reject } = Promise.withResolvers<{ isOk: boolean; output: string; said: string }>();
+  const env = { PATH: process.env['PATH'], TZ: process.env['TZ'], SIGNATURE: signature };
+  const child = execFile(
+    '/bin/sh',
+    ['-c', script, 'sh', ...words],
+    { env, timeout: timeoutMs },
+    (error, output, said) => {
+      if (error === null || (typeof error.code === 'number' && error.code !== notFound))
+        return resolve({ isOk: error === null, output, said: said.trim().split(/\r?\n/)[0] ?? '' });
+      const cause = error.code === notFound ? 'is not installed' : 'has not finished';
+      const remedy = 'Install the client of OpenSSH 8.7 or later, such as the package openssh-client.';
+      reject(new QuorateError('check-failed', `the signature cannot be verified, because ssh-keygen ${cause}`, remedy));
+    },
+  );
+  child.stdin?.on('error', () => undefined).end(rules);
+  return promise;
+}
+
+/**
+ * Tests that the signature was made for these bytes, by whichever key. Returns the fingerprint of that key.
+ * @throws QuorateError `check-failed`
+ */
+export async function checkSignature(signed: SignedRules): Promise<string> {
+  const check = (rules: Buffer) => keygen(['check-novalidate', '-n', namespace], { ...signed, rules });
+  const { isOk, output, said } = await check(signed.rules);
+  if (isOk) return /SHA256:\S+/.exec(output)?.[0] ?? 'an unknown key';
+  const withoutReturns = Buffer.from(signed.rules.toString('latin1').replaceAll('\r\n', '\n'), 'latin1');
+  if (!withoutReturns.equals(signed.rules) && (await check(withoutReturns)).isOk)
+    throw new QuorateError(
+      'check-failed',
+      'the rules were signed with other line endings than they have now',
+      'Keep git from converting the file: add the line `rules.yaml -text` to .gitattributes, and check the file out again.',
+    );
+  throw new QuorateError(
+    'check-failed',
+    `the signature does not fit the rules (${said})`,
+    `Sign them again: \`${signingCommand}\`.`,
+  );
+}
+
+/**
+ * @param signers a file in the format of OpenSSH's allowed signers
+ * @param at the time at which the key, or its certificate, must have been valid. Default: now.
+ * @throws QuorateError `check-failed` | `invalid-config`
+ */
+export async function verifySignature(signed: SignedRules, signers: string, at?: number): Promise<void> {
+  const key = await checkSignature(signed);
+  readTextFile(signers, { what: 'the list of signers' });
+  const options = ['-f', signers, ...(at === undefined ? [] : ['-O', `verify-time=${localTime(at)}`])];
+  const found = await keygen(['find-principals', ...options], signed);
+  let { said } = found;
+  for (const principal of found.isOk ? found.output.split('\n').filter(Boolean) : []) {
+    const verified = await keygen(['verify', '-n', namespace, '-I', principal, ...options], signed);
+    if (verified.isOk) return;
+    said = verified.said;
+  }
+  throw new QuorateError(
+    'check-failed',
+    `the rules are signed with ${key}, which the site's signers do not allow, or whose validity has ended (${said})`,
+    `Sign them with a key of ${signers}.`,
+  );
+}
+
+/** OpenSSH before 9.1 takes no time zone. */
+const localTime = (at: number): string =>
+  Temporal.Instant.fromEpochMilliseconds(at)
+    .toZonedDateTimeISO(Temporal.Now.timeZoneId())
+    .toPlainDateTime()
+    .toString({ smallestUnit: 'second' })
+    .replaceAll(/\D/g, '');

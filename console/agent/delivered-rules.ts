@@ -1,0 +1,190 @@
+/**
+ * The handler of the config that delivers rules. To the guard, the rules are a program like any other. Applying them verifies
+ * and exchanges them, and they are healthy while they have harmed no program.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type {
+  ApplyCall,
+  ConfigContext,
+  Programs,
+  RenderingHandler,
+} from '../../messaging/clients/router/config/config-handler.js';
+import { effectiveData } from '../../messaging/clients/router/config/effective-config.js';
+import { dataKeyOf } from '../../messaging/clients/router/config/variants.js';
+import type { RouterClient } from '../../messaging/clients/router/index.js';
+import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import { rulesType } from '../../messaging/wire/kinds/config.js';
+import type { JsonMap } from '../../messaging/wire/kinds/document.js';
+import { type ApplyRule, typesOf } from '../agent-rules/rule.js';
+import { signedRulesIn } from '../agent-rules/rules-config.js';
+import { ruleChanges } from './rule-changes.js';
+import { harmIn, type RulesTrial, trialOf, type WatchedProgram } from './rules-probation.js';
+import {
+  idOfRules,
+  type RulesRecord,
+  readRulesRecord,
+  ruleSetOf,
+  type SiteRules,
+  withoutSigners,
+  withRunning,
+  writeRulesRecord,
+} from './rules-record.js';
+import type { AgentOptions, RuleSet, RunningRules } from './running-rules.js';
+
+/** Verified rules. Without an id, they are only the local ones. */
+export interface Verified {
+  readonly id?: string | undefined;
+  readonly set: RuleSet;
+}
+
+/** Lasts for a probation. If the rules fail, it lasts for as long as the model asks for them. */
+interface Watch {
+  readonly trial: RulesTrial;
+  /** The key of the config's data. */
+  readonly key: string;
+  /** By type, the key of the data that its program had when it was first seen under the rules. */
+  readonly data: Map<string, string>;
+  reloadFailure?: string | undefined;
+}
+
+/** Each command of each rule has a limit of its own. */
+const applyTimeoutMs = 24 * 3_600_000;
+
+export class DeliveredRules {
+  readonly #site: SiteRules;
+  readonly #running: RunningRules;
+  readonly #options: AgentOptions;
+  #record: RulesRecord;
+  #current: Verified;
+  /** Going back must not depend on a program that the failed rules may have broken. */
+  #earlier: Verified | undefined;
+  #watch: Watch | undefined;
+  #blocks: Blocks = noBlocks;
+
+  constructor(site: SiteRules, running: RunningRules, current: Verified, options: AgentOptions) {
+    this.#site = site;
+    this.#running = running;
+    this.#record = readRulesRecord(options.dataDirectory);
+    this.#current = current;
+    this.#options = options;
+  }
+
+  handlerOn(router: Pick<RouterClient, 'id' | 'model'>): RenderingHandler {
+    const [running, hasSigners] = [this.#running, this.#site.signers !== undefined];
+    let programs: Programs;
+    const testing = () => this.#testing(programs);
+    return {
+      applyTimeoutMs,
+      apply: (data, call) => this.#apply(data, call, programs, router),
+      health: () => this.#checkHealth(programs),
+      rendering: {
+        readFrom: (blocks) => {
+          this.#blocks = blocks;
+        },
+        fingerprint: async () => undefined,
+        drift: async () => [],
+        keepReady: async (keys) => {
+          if (keys.length === 0 && this.#watch?.trial.id === this.#current.id) this.#watch = undefined;
+        },
+        get unchanged() {
+          return testing().length > 0 ? [] : [rulesType];
+        },
+        supervisor: {
+          supervise: (given) => {
+            programs = given;
+          },
+          get probationMs() {
+            return running.probationMs;
+          },
+          get testing() {
+            return hasSigners ? testing() : undefined;
+          },
+        },
+      },
+    };
+  }
+
+  async #apply(
+    data: JsonMap | undefined,
+    call: ApplyCall & ConfigContext,
+    programs: Programs,
+    router: Pick<RouterClient, 'id' | 'model'>,
+  ) {
+    const { reason, signal } = call;
+    if (data !== undefined && this.#site.signers === undefined) throw withoutSigners();
+    const signed = data && signedRulesIn(data, this.#blocks);
+    const id = signed && idOfRules(signed);
+    const known = [this.#current, reason === 'revert' ? this.#earlier : undefined].find(
+      (each) => each && each.id === id,
+    );
+    const next = known ?? { id, set: await ruleSetOf(this.#site, signed, this.#record) };
+    const isTrial = id !== undefined && reason !== 'revert' && call.key !== call.good;
+    let { trial } = this.#record;
+    if (isTrial && next !== this.#current) {
+      const changed = ruleChanges(this.#running.rules, next.set.rules).starting.flatMap(({ rule }) => typesOf(rule));
+      const isStaged = programs.stateOf(rulesType)?.isStaged === true;
+      const begun = trialOf({ id, changed, isStaged, programs: this.#watched(programs), last: trial });
+      const dataOf = (rule: ApplyRule) =>
+        typesOf(rule).some((type) => begun.refusing.includes(type))
+          ? null
+          : effectiveData(router.model, router.id, rule.types);
+      await this.#running.test(next.set.rules, dataOf, { blocks: this.#blocks, signal });
+      trial = begun;
+    }
+    await this.#save({ ...withRunning(this.#record, signed, Date.now()), trial });
+    const hasSameData = (type: string): boolean => this.#hasSameData(type, programs);
+    let reloadFailure: string | undefined;
+    if (next !== this.#current) {
+      const isReturn = reason !== 'change';
+      reloadFailure = await this.#running.exchange(next.set, { programs, signal, isReturn, hasSameData });
+      [this.#earlier, this.#current] = [this.#current, next];
+      this.#options.log('info', `loaded the rules: ${describe(next.set)}`, { type: rulesType });
+    }
+    if (isTrial && trial?.id === id) this.#watch = { trial, key: dataKeyOf(call.key), data: new Map(), reloadFailure };
+  }
+
+  #checkHealth(programs: Programs): void {
+    const watch = this.#watch;
+    const isRunning = watch?.trial.id === this.#current.id;
+    if (!isRunning && watch?.key !== dataKeyOf(programs.stateOf(rulesType)?.wanted?.key ?? '')) this.#watch = undefined;
+    if (watch === undefined || this.#watch === undefined || watch.trial.changed.length === 0) return;
+    const same = this.#watched(programs).filter(({ types: [type = ''] }) => this.#hasSameData(type, programs));
+    const harm = (isRunning ? watch.reloadFailure : undefined) ?? harmIn(watch.trial, same, isRunning);
+    if (harm !== undefined) throw new Error(harm);
+  }
+
+  #hasSameData(type: string, programs: Programs): boolean {
+    const key = programs.stateOf(type)?.wanted?.key;
+    return key === undefined || this.#watch?.data.getOrInsert(type, dataKeyOf(key)) === dataKeyOf(key);
+  }
+
+  #watched(programs: Programs): readonly WatchedProgram[] {
+    return Object.entries(this.#running.rules).flatMap(([name, rule]) => {
+      const state = programs.stateOf(typesOf(rule)[0] ?? '');
+      return state === undefined ? [] : { ...state, name, types: typesOf(rule) };
+    });
+  }
+
+  #testing(programs: Programs): readonly string[] {
+    const { trial } = this.#record;
+    if (trial === undefined || trial.id !== this.#current.id) return [];
+    const configured = this.#watched(programs).flatMap(({ types, hasConfig }) => (hasConfig ? types : []));
+    return configured.filter((type) => trial.changed.includes(type));
+  }
+
+  /** A full disk must not prevent the return to earlier rules. The guard has its own copy of them. */
+  async #save(record: RulesRecord): Promise<void> {
+    if (isDeepStrictEqual(record, this.#record)) return;
+    const { dataDirectory, log } = this.#options;
+    this.#record = record;
+    await writeRulesRecord(dataDirectory, record).catch((error: unknown) =>
+      log('info', `cannot write to ${dataDirectory}: ${reasonOf(error)}`, { type: rulesType }),
+    );
+  }
+}
+
+const describe = ({ rules, delivered }: RuleSet): string =>
+  Object.keys(rules)
+    .map((name) => `${name} (${delivered.includes(name) ? 'delivered' : 'local'})`)
+    .join(', ') || 'none';

@@ -1,0 +1,42 @@
+/** Compares the rules that an agent runs with the next ones. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
+import { isBelow } from './folder.js';
+
+export interface RuleChanges {
+  /** The rules that are new or changed, each with the present rule whose program it takes over. */
+  readonly starting: readonly { readonly name: string; readonly rule: ApplyRule; readonly former?: string }[];
+  /** The present rules whose name, types or files go to another rule. */
+  readonly replaced: readonly string[];
+  /** The present rules whose program no rule has any more. */
+  readonly leaving: readonly string[];
+}
+
+const shareType = (one: ApplyRule, other: ApplyRule): boolean =>
+  typesOf(one).some((type) => typesOf(other).includes(type));
+const pathsOf = (rule: ApplyRule): readonly string[] => [...scopeOf(rule).files, scopeOf(rule).folder ?? []].flat();
+const shareFile = (one: ApplyRule, other: ApplyRule): boolean =>
+  pathsOf(one).some((a) => pathsOf(other).some((b) => a === b || isBelow(a, b) || isBelow(b, a)));
+
+/** The data of a folder may not name the files of other rules. */
+const claimedIn = ({ folder }: ApplyRule, rules: ApplyRules): ReadonlySet<string> =>
+  new Set(folder && claimsOf(rules).ruleFiles.filter((path) => isBelow(folder.path, path)));
+
+export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges {
+  const isKept = (name: string): boolean => {
+    const [was, will] = [present, next].map((rules) => (Object.hasOwn(rules, name) ? rules[name] : undefined));
+    if (was === undefined || will === undefined) return false;
+    return hashOfRule(was) === hashOfRule(will) && isDeepStrictEqual(claimedIn(was, present), claimedIn(will, next));
+  };
+  const ending = Object.entries(present).filter(([name]) => !isKept(name));
+  const starting = Object.entries(next).flatMap(([name, rule]) => {
+    const [former] = ending.find(([, each]) => shareType(each, rule)) ?? ending.find(([each]) => each === name) ?? [];
+    return isKept(name) ? [] : { name, rule, ...(former !== undefined && { former }) };
+  });
+  const { replaced = [], leaving = [] } = Object.groupBy(ending, ([name, rule]) =>
+    starting.some((each) => each.name === name || shareType(each.rule, rule) || shareFile(each.rule, rule))
+      ? 'replaced'
+      : 'leaving',
+  );
+  return { starting, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
+}

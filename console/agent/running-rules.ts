@@ -1,0 +1,227 @@
+/** The rules that an agent runs, and their exchange without a restart. Each rule's program has a handler and a guard of its own. */
+import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type Checkpoint,
+  defaultTimes,
+  type Programs,
+  StepError,
+} from '../../messaging/clients/router/config/config-handler.js';
+import type { RouterClient } from '../../messaging/clients/router/index.js';
+import type { Blocks } from '../../messaging/contents/read.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
+import { QuorateError } from '../../messaging/wire/errors.js';
+import type { JsonMap } from '../../messaging/wire/kinds/document.js';
+import { type ApplyRule, type ApplyRules, claimsOf, typesOf } from '../agent-rules/rule.js';
+import type { RuleContext } from './commands.js';
+import { testRule } from './dry-run.js';
+import { tidyFormerRules } from './former-rules.js';
+import { handlerFor } from './handler.js';
+import { ManagedFiles } from './managed-files.js';
+import { mapValues } from './record.js';
+import { ruleChanges } from './rule-changes.js';
+
+export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
+  readonly dataDirectory: string;
+}
+
+/** The local rules together with the delivered ones. */
+export interface RuleSet {
+  readonly rules: ApplyRules;
+  readonly delivered: readonly string[];
+}
+
+interface Exchange {
+  readonly programs: Programs;
+  readonly signal: AbortSignal;
+  /** Set if the agent goes back from rules that have failed. */
+  readonly isReturn: boolean;
+  /** For a return: whether the program of this type still has the data with which the last exchange has left it. */
+  readonly hasSameData: (type: string) => boolean;
+}
+
+/** What a return needs to know about the last exchange. */
+interface WayBack {
+  readonly rules: ApplyRules;
+  /** By the name of the earlier rule. */
+  readonly checkpoints: ReadonlyMap<string, Checkpoint | undefined>;
+  /** The rules that have begun without any file. */
+  readonly added: readonly string[];
+}
+
+const firstType = (rule: ApplyRule): string => typesOf(rule)[0] ?? '';
+
+export class RunningRules {
+  readonly #options: AgentOptions;
+  /** All handlers share these lists, because a rule that stays must respect the files of a new one. */
+  readonly #claims: { readonly ruleFiles: string[]; readonly ruleFolders: string[] } = {
+    ruleFiles: [],
+    ruleFolders: [],
+  };
+  readonly #managed = new Map<string, ManagedFiles>();
+  /** Rules that have left with the last exchange, and may still follow the removal of their config. */
+  #retired: readonly ManagedFiles[] = [];
+  #wayBack: WayBack | undefined;
+  #tidying: Promise<unknown> = Promise.resolve();
+
+  /** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
+  constructor(set: RuleSet, options: AgentOptions) {
+    this.#options = options;
+    this.#claim(set.rules);
+    for (const [name, rule] of Object.entries(set.rules)) this.#managed.set(name, this.#manage(name, rule));
+    this.#noteSources(set);
+  }
+
+  get rules(): ApplyRules {
+    return mapValues(Object.fromEntries(this.#managed), ({ rule }) => rule);
+  }
+
+  /** The longest probation of these rules, and of those before them. */
+  get probationMs(): number {
+    const all = [this.rules, this.#wayBack?.rules ?? {}].flatMap((rules) => Object.values(rules));
+    const times = all.map(({ probation = defaultTimes.probationMs }) => probation);
+    return times.length > 0 ? Math.max(...times) : defaultTimes.probationMs;
+  }
+
+  attach(router: RouterClient): void {
+    this.#tidying = tidyFormerRules(this.rules, this.#options, (name) => this.#contextOf(name));
+    for (const files of this.#managed.values()) {
+      const { types } = files.rule;
+      if (typeof types === 'string') router.onConfig(types, handlerFor(files));
+      else router.onConfig(types, handlerFor(files));
+      // A failure recurs in the first call of the handler, which reports it.
+      files.open().catch(() => undefined);
+    }
+  }
+
+  /** Resolves when no file is being changed. An attempt that was aborted first puts the previous files back. */
+  async idle(): Promise<void> {
+    await this.#tidying;
+    for (const files of [...this.#managed.values(), ...this.#retired]) await files.idle();
+  }
+
+  /**
+   * Renders and checks the data of each changed rule, and changes nothing.
+   * @param dataOf null if a rule has no data to be tested with
+   * @throws StepError; QuorateError `invalid-config` if a rule cannot work on this machine
+   */
+  async test(
+    next: ApplyRules,
+    dataOf: (rule: ApplyRule) => JsonMap | null,
+    call: { blocks: Blocks; signal: AbortSignal },
+  ) {
+    for (const { name, rule, former } of ruleChanges(this.rules, next).starting) {
+      this.#manage(name, rule);
+      const data = former === undefined ? null : dataOf(rule);
+      if (former === undefined || data === null) continue;
+      const context = { ...this.#contextOf(former), ...claimsOf(next), ...call };
+      await testRule(rule, data, { ...context, recordFolder: context.folder }).catch((error: unknown) => {
+        // The files of the data are on their way. They get their own check.
+        if (error instanceof QuorateError && error.code === 'contents-missing') return;
+        throw new StepError(`the rule ${name}: ${reasonOf(error)}`, error instanceof StepError ? error.step : 'render');
+      });
+    }
+  }
+
+  /**
+   * Resolves when the programs of all new and changed rules have taken their data, or have refused it. Returns the failure of a
+   * reload that only its changed command has made necessary.
+   */
+  async exchange(next: RuleSet, { programs, signal, isReturn, hasSameData }: Exchange): Promise<string | undefined> {
+    const [present, ended] = [this.rules, new Map(this.#managed)];
+    const changes = ruleChanges(present, next.rules);
+    const starting = changes.starting.map((each) => ({ ...each, files: this.#manage(each.name, each.rule) }));
+    const wayBack =
+      isReturn && this.#wayBack && ruleChanges(this.#wayBack.rules, next.rules).starting.length === 0
+        ? this.#wayBack
+        : undefined;
+    const checkpoints = new Map(
+      Object.entries(present).map(([name, rule]) => [name, programs.stateOf(firstType(rule))?.checkpoint]),
+    );
+    const reloading = starting.filter(({ rule, former }) => {
+      const files = ended.get(former ?? '');
+      // After a restart, nobody knows whether the failed command has run.
+      return files !== undefined && files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded);
+    });
+    await this.#end(changes, next.rules, wayBack?.added ?? [], { programs, signal });
+
+    this.#claim(next.rules);
+    for (const { name, files } of starting) this.#managed.set(name, files);
+    this.#noteSources(next);
+    await tidyFormerRules(next.rules, this.#options, (name) => this.#contextOf(name));
+    const added: string[] = [];
+    for (const { name, files, former } of starting)
+      if (former === undefined && (await files.runningKey()) === undefined) added.push(name);
+    this.#wayBack = isReturn ? undefined : { rules: present, checkpoints, added };
+    if (isReturn) for (const { files } of reloading) await files.oweReload();
+    signal.throwIfAborted();
+    for (const { name, rule, files } of starting)
+      programs.start(
+        rule.types,
+        handlerFor(files),
+        hasSameData(firstType(rule)) ? wayBack?.checkpoints.get(name) : undefined,
+      );
+    await programs.settle(
+      starting.map(({ rule }) => firstType(rule)),
+      signal,
+    );
+
+    for (const { name, rule, files } of isReturn ? [] : reloading) {
+      const state = programs.stateOf(firstType(rule));
+      if (files.hasReloaded || !state?.isRunningConfig) continue;
+      const failure = await files.reload(signal).then(() => undefined, reasonOf);
+      if (failure !== undefined) return `the rule ${name}: ${failure}`;
+      await programs.checkHealth(firstType(rule));
+    }
+    return undefined;
+  }
+
+  /**
+   * A rule whose config is gone follows that first. One that leaves may still do so for the time of a probation, because the
+   * writes of one change arrive one by one.
+   * @param released the rules that give their files back, because the agent goes back to before they came
+   */
+  async #end(
+    { replaced, leaving }: ReturnType<typeof ruleChanges>,
+    next: ApplyRules,
+    released: readonly string[],
+    { programs, signal }: Pick<Exchange, 'programs' | 'signal'>,
+  ): Promise<void> {
+    const named = (names: readonly string[]) => names.flatMap((name) => this.#managed.get(name) ?? []);
+    const [undone, staying] = [named(released), named(leaving.filter((name) => !released.includes(name)))];
+    const present = [...this.#retired, ...named([...replaced, ...leaving])];
+    for (const { rule } of present) programs.retire(firstType(rule), this.probationMs);
+    await programs.settle(
+      present.map(({ rule }) => firstType(rule)),
+      signal,
+    );
+    for (const files of present.filter((each) => !staying.includes(each))) {
+      const isContinued = Object.values(next).some(({ types }) => isDeepStrictEqual(types, files.rule.types));
+      if (undone.includes(files))
+        programs.remove(firstType(files.rule), { good: null, latest: null, unverified: undefined });
+      else if (!isContinued) programs.remove(firstType(files.rule));
+    }
+    for (const files of undone) await files.giveBack();
+    for (const name of [...replaced, ...leaving]) this.#managed.delete(name);
+    this.#retired = staying;
+  }
+
+  #claim(rules: ApplyRules): void {
+    const { ruleFiles, ruleFolders } = claimsOf(rules);
+    this.#claims.ruleFiles.splice(0, Infinity, ...ruleFiles);
+    this.#claims.ruleFolders.splice(0, Infinity, ...ruleFolders);
+  }
+
+  #noteSources({ delivered }: RuleSet): void {
+    for (const [name, files] of this.#managed) files.isDelivered = delivered.includes(name);
+  }
+
+  #contextOf(name: string): RuleContext {
+    const { dataDirectory, ...shared } = this.#options;
+    return { ...shared, ...this.#claims, name, folder: resolve(dataDirectory, 'agent', name) };
+  }
+
+  #manage(name: string, rule: ApplyRule): ManagedFiles {
+    return new ManagedFiles(rule, this.#contextOf(name), () => this.#tidying);
+  }
+}
