@@ -15,6 +15,7 @@ import { withSession } from '../session/session.js';
 import { type CommandContext, type ExitCode, followUp } from '../terminal/context.js';
 import { handEditWarnings } from '../write/hand-edits.js';
 import { privateKeyFindings } from '../write/private-keys.js';
+import { rulesRefusals } from '../write/rules-checks.js';
 import { areAllCurrent, compareRouters, comparisonLines } from './compare-routers.js';
 import {
   configsOfFiles,
@@ -90,6 +91,8 @@ export async function diffFiles(
       context.out.warn(clean(each));
     if (lost !== undefined) context.out.warn(clean(lossText(lost)));
     for (const warning of pending) context.out.warn(clean(warning));
+    const [refusal] = manifests.isCopy ? [] : await rulesRefusals(written.map(({ after }) => after));
+    if (refusal !== undefined) throw refusal;
     if (running !== undefined && !areAllCurrent(running)) return 1;
     return view.plan.steps.length + pending.length + onlyInModel.length === 0 ? 0 : 1;
   } catch (error) {

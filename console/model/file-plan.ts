@@ -6,6 +6,7 @@ import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { rulesConfigType } from '../agent-rules/rules-config.js';
 import { loadFiles } from '../contents/download.js';
 import { entityRules } from '../entity-rules.js';
 import { type PlainReaders, readersByConfig, readPlainReaders } from '../model-access/plain-readers.js';
@@ -22,6 +23,7 @@ import {
 } from '../reconcile/apply-plan.js';
 import { type DescribedConfigs, describedConfigs } from '../reconcile/described-configs.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
+import { isRulesConfig } from '../rollout/plan/delivered-rules.js';
 import type { WantedModel } from '../rollout/plan/left-to-rollouts.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
 import type { ClientSettings } from '../session/session.js';
@@ -111,16 +113,26 @@ function planForReaders(
   return configs.length === 0 ? first : plan({ plainReadersOf: (name) => byName.get(name) });
 }
 
+/** The type of delivered rules is Quorate's own, so files need not define it. It is never pruned. */
+function withRulesType(given: readonly Manifest[], held: readonly Entity[]): readonly Manifest[] {
+  const config = given.find(isRulesConfig);
+  const isKnown = [given, held].some((all) => all.some((each) => nameKey(each) === nameKey(rulesConfigType)));
+  return config === undefined || isKnown
+    ? given
+    : [manifestOf({ ...rulesConfigType, placeOf: config.placeOf }), ...given];
+}
+
 export async function planFiles(
   { out }: CommandContext,
   held: WholeModel,
-  { entities, notes, firstGap }: Manifests,
+  { entities: given, notes, firstGap }: Manifests,
   options: Input &
     Pick<PlanOptions, 'overwrite' | 'enrolled'> & {
       readonly isComparison?: true;
       readonly readers: PlainReaders | undefined;
     },
 ): Promise<PlanView> {
+  const entities = withRulesType(given, held.entities);
   const types = new Set(
     [...entities, ...held.entities].flatMap(({ kind, name }) => (kind === 'configType' ? name : [])),
   );

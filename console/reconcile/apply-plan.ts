@@ -9,7 +9,7 @@ import { revokedTag } from '../../messaging/rules/registers/revocation.js';
 import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { configIdsOf, typeOfConfig } from '../../messaging/wire/kinds/config.js';
+import { configIdsOf, rulesType, typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/wire/kinds/index.js';
 import { policySides } from '../../messaging/wire/kinds/selection.js';
 import { changedConfigsBetween, patchFor } from '../../messaging/wire/model/changed-configs.js';
@@ -416,6 +416,8 @@ class ApplyPlanning {
 
   #mayPrune(entity: Entity): boolean {
     const { set, prune, only } = this.#options;
+    // Files need not describe the type of delivered rules.
+    if (entity.kind === 'configType' && entity.name === rulesType) return false;
     return prune && set !== undefined && entity.tags[applySetTag] === set && isAmong(only, entity);
   }
 

@@ -17,17 +17,20 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import { loadFiles } from '../contents/download.js';
 import { entityRules } from '../entity-rules.js';
 import { readPlainReaders } from '../model-access/plain-readers.js';
 import { allOfKind, allRouters, enrolledRouters } from '../model-access/read-routers.js';
 import { uncheckedTexts } from '../model-files/formats/unquoted.js';
+import { isRulesConfig } from '../rollout/plan/delivered-rules.js';
 import { affectsRouters, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
 import { baselineRefusal } from './baseline-refusal.js';
 import { handEditWarnings } from './hand-edits.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
-import { holdsKey, type KeyWrite, privateKeyFindings } from './private-keys.js';
+import { holdsKey, privateKeyFindings } from './private-keys.js';
+import { mayWriteRules, rulesRefusals, sitesWithoutSigners } from './rules-checks.js';
 import { formatRefusals, hasNewFormat } from './schema-formats.js';
 import { hasWindow, windowFindings } from './window-checks.js';
 
@@ -50,6 +53,8 @@ export const writeChecks = {
   'plain-readers': { concernsNew: never, run: plainReaders },
   windows: { concernsNew: hasWindow, run: windowFindings },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
+  rules: { concernsNew: mayWriteRules, run: deliveredRules },
+  'rule-signers': { concernsNew: never, run: sitesWithoutSigners },
   delivery: {
     concernsNew: affectsRouters,
     run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),
@@ -209,11 +214,28 @@ async function rejectedFiles({ state: { client, leader }, intent: { files } }: F
   return [`routers still reject earlier changes of these files: ${named}. See \`quorate routers --offline\``];
 }
 
-async function privateKeys({ state: { client }, intent, change }: Facts): Promise<Findings> {
-  const suspects = intent.writes.filter(({ type, patch }) => type !== 'deleted' && holdsKey(patch));
+async function privateKeys(facts: Facts): Promise<Findings> {
+  const { writes, isUndo, isCopy } = facts.intent;
+  const suspects = writes.filter(({ type, patch }) => type !== 'deleted' && holdsKey(patch));
+  return privateKeyFindings(await versionsOf(facts, suspects), isUndo || isCopy);
+}
+
+/** An undo and a copy bring back what was stored, so they only warn. */
+async function deliveredRules(facts: Facts): Promise<Findings> {
+  const { writes, isUndo, isCopy } = facts.intent;
+  const written = (await versionsOf(facts, writes.filter(mayWriteRules)))
+    .map(({ after }) => after)
+    .filter(isRulesConfig);
+  await loadFiles(facts.state.client, written);
+  const refusals = await rulesRefusals(written);
+  return isUndo || isCopy ? refusals.map(({ message }) => message) : refusals;
+}
+
+/** The entity of each write, before and after it. */
+async function versionsOf({ state: { client }, intent, change }: Facts, suspects: readonly IntendedWrite[]) {
   if (suspects.length === 0) return [];
   const known = new Map((intent.files?.held ?? change.before).map((entity) => [entityKey(entity), entity]));
-  const writes: KeyWrite[] = [];
+  const writes: { before: Entity | null; after: Entity }[] = [];
   for (const write of suspects) {
     const before =
       write.type === 'created'
@@ -222,7 +244,7 @@ async function privateKeys({ state: { client }, intent, change }: Facts): Promis
     const [after] = afterWrites(before ? [before] : [], [{ ...write, id: before?.id ?? write.id }]);
     if (after !== undefined) writes.push({ before: before ?? null, after });
   }
-  return privateKeyFindings(writes, intent.isUndo || intent.isCopy);
+  return writes;
 }
 
 /** If an entity cannot be read, the write that follows reports the cause. */

@@ -21,6 +21,8 @@ interface History {
 interface RouterFacts {
   readonly effects: ReadonlyMap<string, RouterEffect>;
   readonly trials: readonly Trial[];
+  /** Those of the trials that are of delivered rules. */
+  readonly ruleTrials: readonly Trial[];
   readonly appliedOf: (id: string) => AppliedReport | undefined;
   /** Names the shared configs of which the router gets new data. */
   readonly sharedOf: (id: string) => string;
@@ -30,7 +32,7 @@ interface RouterFacts {
 export function bestFirst(
   ids: readonly string[],
   { before, after, policy, spread = '', repeated, replacement, tested = new Set(), at }: FleetChange & History,
-  { effects, trials, appliedOf, sharedOf }: RouterFacts,
+  { effects, trials, ruleTrials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
   const entities = routersById(after);
   // A router that already counts against the policy can be the canary again without a wait.
@@ -51,11 +53,14 @@ export function bestFirst(
   const isFirstConfig = (id: string): boolean => configIdsOf(held.get(id) ?? { spec: {} }).length === 0;
   const opensAt = (id: string): number =>
     at === undefined || counted.has(id) || isFirstConfig(id) ? 0 : nextChance(windowsOf(entities.get(id))) - at;
+  const rulesOf = Map.groupBy(ruleTrials, ({ router }) => router);
   // From the weightiest criterion to the least.
   const criteria = [
     (id: string) => testsNothing.has(id),
+    (id: string) => !rulesOf.has(id),
     troubleOf,
     opensAt,
+    (id: string) => -(rulesOf.get(id)?.length ?? 0),
     (id: string) => testsPart.has(id),
     lacksHandler,
     sharingOf,

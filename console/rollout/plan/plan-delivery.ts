@@ -23,12 +23,14 @@ import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-poli
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { loadFiles } from '../../contents/download.js';
 import { settledRouters } from '../../model-access/read-routers.js';
 import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
 import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';
 import { blindSpotWarnings } from './blind-spots.js';
 import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
+import { newRulesIn, withDeliveredRules } from './delivered-rules.js';
 import type { Change } from './edit-plan.js';
 import { lockRefusal, startRefusal } from './in-the-way.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
@@ -134,7 +136,7 @@ export async function planDelivery(
   if (staging == null || change.steps.length === 0 || isSmall)
     return withLoss(await planAtOnce(state, change, options));
 
-  const routers = withDisabledRefused(await settledRouters(client), change);
+  const routers = withDisabledRefused(await expectedRouters(client, change), change);
   const blocked = startRefusal(unfinished, change, routers, state.leader.gates.includes('parallel-rollouts'));
   const tested = new Set(
     unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
@@ -200,6 +202,12 @@ function beginningsOf({ plan }: StagePlan, { after, routers, bakeMs, at }: Fleet
 }
 
 const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
+
+/** One change may bring a rule together with its config. */
+async function expectedRouters(client: ApiClient, change: Change): Promise<readonly RouterView[]> {
+  await loadFiles(client, [...new Set(newRulesIn(change).values())]);
+  return withDeliveredRules(await settledRouters(client), change);
+}
 
 /** A new leader lists a disabled router as merely offline, until that router calls. It cannot return to test a change. */
 function withDisabledRefused(routers: readonly RouterView[], { before }: Change): readonly RouterView[] {
@@ -271,7 +279,7 @@ async function planAtOnce(
   const isDecisive =
     policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;
   if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
-  const routers = known ?? (await settledRouters(client));
+  const routers = known ?? (await expectedRouters(client, change));
   const impact = impactOf({ before, after, policy, routers });
   const refusal = policy
     ? atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster })

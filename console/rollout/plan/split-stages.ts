@@ -3,7 +3,7 @@
 import { reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { applyStateOf, namesText } from '../../../messaging/rules/rollout/reports.js';
 import { parseStages, type StageSize } from '../../../messaging/rules/rollout/stage-sizes.js';
-import type { ReportingFleet } from '../../../messaging/rules/rollout/unchecked.js';
+import type { ReportingFleet, Trial } from '../../../messaging/rules/rollout/unchecked.js';
 import {
   type Fleet,
   type Groups,
@@ -60,9 +60,20 @@ type Stages = readonly (readonly string[])[];
  * @param candidates the routers that can get a change early, best first
  * @throws QuorateError `check-failed`
  */
-export function splitStages(given: string[][], candidates: readonly string[], input: FleetChange): string[][] {
+export function splitStages(
+  given: string[][],
+  candidates: readonly string[],
+  input: FleetChange,
+  ruleTrials: readonly Trial[],
+): string[][] {
   const { before, after, routers, sizes, spread, policy } = input;
-  const reached = new Map(reachedBy(before, after, fleetOf(routers)).map((each) => [each.router.id, each]));
+  const trialsOf = Map.groupBy(ruleTrials, ({ router }) => router);
+  const reached = new Map(
+    reachedBy(before, after, fleetOf(routers)).map((each) => [
+      each.id,
+      { ...each, rules: trialsOf.get(each.id)?.map(({ subject }) => subject) },
+    ]),
+  );
   const reachedIn = (stages: Stages) => stages.map((stage) => stage.flatMap((id) => reached.get(id) ?? []));
   const rank = new Map(candidates.map((id, at) => [id, at]));
   const best = (ids: readonly string[], count: number): readonly string[] =>

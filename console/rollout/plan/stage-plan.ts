@@ -39,6 +39,7 @@ import {
 } from '../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../model-access/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
+import { ruleTrialsIn } from './delivered-rules.js';
 import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
 import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
@@ -134,7 +135,8 @@ export function planStages(given: StageInput): StagePlan | null {
   const offline = all.filter((id) => views.has(id) && !isOnline(id));
   if (!witnesses.some(canTakePart))
     throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy));
-  const trials = trialsIn(input, fleet).filter(
+  const ruleTrials = ruleTrialsIn(input, input.routers);
+  const trials = [...trialsIn(input, fleet), ...ruleTrials].filter(
     ({ router, evidence }) => evidence === 'unchecked' || canTakePart(router),
   );
   const atOnce = `To give the change to all routers at once, add ${withoutStages}.`;
@@ -143,7 +145,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const best = bestFirst(affected.filter(canTakePart), input, { effects, trials, appliedOf, sharedOf });
+  const best = bestFirst(affected.filter(canTakePart), input, { effects, trials, ruleTrials, appliedOf, sharedOf });
   const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
   const losers = best.filter((id) => cutOff.has(id));
   const candidates = [...new Set([...losers, ...best])];
@@ -157,7 +159,7 @@ export function planStages(given: StageInput): StagePlan | null {
   if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
     throw tooManyStoppedError(stopped.filter(counts), input);
   const ordered = withLoserFirst(
-    splitStages(chosen, candidates, input),
+    splitStages(chosen, candidates, input, ruleTrials),
     losers.filter((id) => !effects.has(id)),
     cutOff,
   );

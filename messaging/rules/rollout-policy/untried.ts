@@ -27,6 +27,8 @@ export interface Recipient {
   readonly id: string;
   readonly isOnline: boolean;
   readonly configs: readonly (NewData & { readonly isHandled: boolean })[];
+  /** The delivered rules that it would test, as subjects. Only the planner knows them. */
+  readonly rules?: readonly string[] | undefined;
 }
 
 export interface Untried {
@@ -44,8 +46,9 @@ export interface Untried {
 export function untriedIn(stages: readonly (readonly Recipient[])[], limit: number): readonly Untried[] {
   const subjectsOf = subjectsAmong(stages.flat());
   const uses = stages.flatMap((stage, at) =>
-    stage.flatMap(({ id, isOnline, configs }) =>
-      configs.flatMap((each) => {
+    stage.flatMap(({ id, isOnline, configs, rules = [] }) => [
+      ...rules.map((subject) => ({ at, id, isOnline, isSite: true, isHandled: true, subject, data: '' })),
+      ...configs.flatMap((each) => {
         const { config, sort, isSite } = subjectsOf(each);
         const use = { at, id, isOnline, isSite, isHandled: each.isHandled };
         return [
@@ -53,7 +56,7 @@ export function untriedIn(stages: readonly (readonly Recipient[])[], limit: numb
           { ...use, subject: sort, data: '' },
         ];
       }),
-    ),
+    ]),
   );
   const groups = [...Map.groupBy(uses, ({ subject }) => subject).values()].flatMap((all) => [
     ...Map.groupBy(all, ({ data }) => data).values(),

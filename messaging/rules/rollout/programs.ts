@@ -5,6 +5,7 @@
  */
 
 import { memoized } from '../../util/memoize.js';
+import { rulesType } from '../../wire/kinds/config.js';
 import {
   type Applied,
   type Program,
@@ -42,7 +43,16 @@ export interface ProgramReport {
 }
 
 type RouterFields =
-  'position' | 'rejected' | 'rejectedCount' | 'replaced' | 'completeAfter' | 'health' | 'retries' | 'window';
+  | 'position'
+  | 'rejected'
+  | 'rejectedCount'
+  | 'replaced'
+  | 'completeAfter'
+  | 'health'
+  | 'retries'
+  | 'window'
+  | 'rules'
+  | 'testingRules';
 
 /** A report as all other code reads it. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
@@ -59,6 +69,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
 
 export function readReport(applied: Applied): AppliedReport {
   const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift, window } = applied;
+  const { rules, testingRules } = applied;
   return {
     position,
     rejected,
@@ -68,6 +79,8 @@ export function readReport(applied: Applied): AppliedReport {
     health,
     retries,
     ...(window && { window }),
+    ...(rules && { rules }),
+    ...(testingRules && { testingRules }),
     programs: programsIn(applied),
     namesPrograms: applied.programs !== undefined,
     isAgent: applied.ignoresOtherTypes === true,
@@ -88,6 +101,23 @@ export function wireFormOf({ received, position, rejected, rejectedCount }: Appl
   return { ...received, position, rejected, rejectedCount };
 }
 
+/** The report once the router has these rules. Their programs stay as they are, or are idle if they are new. */
+export function withExpectedRules(
+  applied: Applied,
+  rules: readonly { readonly types: readonly string[]; readonly hasCheck: boolean }[],
+): Applied {
+  const { configTypes = [], uncheckedTypes = [], idle = [] } = applied;
+  const added = rules.map(({ types }) => ({ types: types.filter((type) => !configTypes.includes(type)) }));
+  const checks = new Map(rules.flatMap(({ types, hasCheck }) => types.map((type) => [type, hasCheck])));
+  const all = [...configTypes, ...added.flatMap(({ types }) => types)];
+  return {
+    ...applied,
+    configTypes: all,
+    uncheckedTypes: all.filter((type) => !(checks.get(type) ?? !uncheckedTypes.includes(type))),
+    idle: [...idle, ...added.filter(({ types }) => types.length > 0)],
+  };
+}
+
 /** The rule or handler for a config type. */
 export function programOf(report: AppliedReport | undefined, type: string): ProgramReport | undefined {
   return report?.programs.find(({ types }) => types.includes(type));
@@ -105,9 +135,16 @@ export function lostTypesOf(report: AppliedReport | undefined): readonly string[
 
 /** The lost types of a router that serves nothing. Beside a program that works, one without a config is switched off on purpose. */
 export function unservedTypesOf(report: AppliedReport | undefined): readonly string[] {
-  const works = ({ health, isIdle, lostTypes }: ProgramReport): boolean =>
-    health?.healthy === true || (!isIdle && lostTypes.length === 0);
+  const works = ({ types, health, isIdle, lostTypes }: ProgramReport): boolean =>
+    !types.includes(rulesType) && (health?.healthy === true || (!isIdle && lostTypes.length === 0));
   return report?.programs.some(works) ? [] : lostTypesOf(report);
+}
+
+/** The types of the programs that have rejected their first config, and of which nothing shows that they work without one. */
+export function unstartedTypesOf(report: AppliedReport | undefined): readonly string[] {
+  const isUnstarted = ({ types, isIdle, rejected, health }: ProgramReport): boolean =>
+    isIdle && rejected.length > 0 && health === undefined && !types.includes(rulesType);
+  return report?.programs.filter(isUnstarted).flatMap(({ types }) => types) ?? [];
 }
 
 function programsIn(applied: Applied): readonly ProgramReport[] {

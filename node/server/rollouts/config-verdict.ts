@@ -6,6 +6,7 @@
 
 import assert from 'node:assert';
 import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
+import { programsReachedBy } from '../../../messaging/rules/rollout/delivered-rules.js';
 import {
   type AppliedReport,
   type ProgramReport,
@@ -51,7 +52,10 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
       return {
         ...common,
         ...(program?.unchangedTypes.includes(type) && { unchanged: true }),
-        ...(wanted.has(type) && program?.health?.healthy === false && { cause: 'unhealthy' as const }),
+        ...(wanted.has(type) &&
+          programsReachedBy(applied, type).some(({ health }) => health?.healthy === false) && {
+            cause: 'unhealthy' as const,
+          }),
         // Such a program is trusted to read the config with `config()`, but nothing shows that it does.
         ...(program === undefined && applied?.programs.length && { cause: 'no-handler' as const }),
       };

@@ -1,6 +1,8 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 
+import { expectingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
 import { hasReached } from '../../../messaging/rules/rollout/reports.js';
+import { touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../messaging/rules/rollout/rule-health.js';
 import { countOf, parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { type ReportingFleet, trialsIn, uncheckedRefusal } from '../../../messaging/rules/rollout/unchecked.js';
@@ -46,7 +48,7 @@ import {
 } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { EventPublisher } from '../publish/events.js';
-import type { RouterReports } from '../routers/index.js';
+import type { Progress, RouterReports } from '../routers/index.js';
 
 interface Deps {
   readonly cluster: string;
@@ -156,8 +158,14 @@ export class PolicyGuard {
 
   #fleetIn(change: ModelChange): Fleet & ReportingFleet {
     const reportIn = inChange(() => change);
+    let typesOf: ((router: string) => readonly string[]) | undefined;
+    const expected = ({ id, applied }: Pick<Progress, 'id' | 'applied'>) => {
+      if (applied?.testingRules === undefined) return applied;
+      typesOf ??= touchedTypesIn(change);
+      return expectingRules(applied, typesOf(id));
+    };
     const reports = new Map(
-      Array.from(this.#deps.reports().progress(), ({ id, applied }) => [id, reportIn(id, applied)]),
+      Array.from(this.#deps.reports().progress(), (each) => [each.id, reportIn(each.id, expected(each))]),
     );
     const newest = lastChangeOf(requireMeta(this.#deps.model));
     return {

@@ -7,6 +7,7 @@
  */
 
 import { type AppliedReport, activePrograms } from '../../../messaging/rules/rollout/programs.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import type { Rejection, RouterHealth } from '../../../messaging/wire/schemas/rollout.js';
 import { type Condition, programKeyOf, type RouterReport, type RouterState } from './router-state.js';
 
@@ -42,10 +43,14 @@ export function programsOf(
     rejected: [...rejected],
     rejectedCount: rejected.length,
   });
+  // New rules are a change of the programs whose rules differ, and only those are evidence for them.
+  const testing = applied.testingRules?.length ? applied.testingRules : [rulesType];
+  const handles = (types: readonly string[], type: string): boolean =>
+    type === rulesType ? types.some((each) => testing.includes(each)) : types.includes(type);
   const views = programs.flatMap((program) => {
     const { check, health, rejected } = program;
     const key = programKeyOf(program);
-    const types = changed.filter((type) => program.types.includes(type));
+    const types = changed.filter((type) => handles(program.types, type));
     const rejectedFor = faults.rejecting.find(([each]) => each === key)?.slice(1) ?? [];
     // A program without a check is as ill as its router.
     if (check !== 'present' && health === undefined)

@@ -1,10 +1,12 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
 
+import { expectingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
 import { lostTypesOf, programOf } from '../../../messaging/rules/rollout/programs.js';
 import { handlesType } from '../../../messaging/rules/rollout/reports.js';
 import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
 import { evidenceOf } from '../../../messaging/rules/rollout/unchecked.js';
 import { exposedTo } from '../../../messaging/rules/rollout-policy/failed-changes.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import { nextChances } from '../../../messaging/wire/kinds/window.js';
 import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
@@ -51,15 +53,19 @@ export function factsOf(
   // Such a rollout can take days, so nobody knows whether a router that a new leader finds offline has gone with the change.
   const hasWindows = routers.some(({ windows }) => windows !== undefined);
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
-  const routerOf = ({ id, stage, subjects, configs }: Participant) => ({
-    id,
-    stage,
-    subjects,
-    ...(configs.length > 0 && {
-      checks: subjectsOf(configs.filter((each) => evidenceOf(reports.get(id)?.applied, each, false) === 'counts')),
-    }),
-    condition: conditionOf(id),
-    isHealthy: reports.get(id)?.applied?.health?.healthy,
+  const expectedOf = ({ id, stage: own, configs }: Participant) =>
+    expectingRules(reports.get(id)?.applied, own > stage ? configs.map(({ type }) => type) : []);
+  const checksOf = (participant: Participant) => {
+    const applied = expectedOf(participant);
+    return subjectsOf(participant.configs.filter((each) => evidenceOf(applied, each, false) === 'counts'));
+  };
+  const routerOf = (participant: Participant) => ({
+    id: participant.id,
+    stage: participant.stage,
+    subjects: participant.subjects,
+    ...(participant.configs.length > 0 && { checks: checksOf(participant) }),
+    condition: conditionOf(participant.id),
+    isHealthy: reports.get(participant.id)?.applied?.health?.healthy,
   });
   // A rollout that a release before 0.5.0 has stored has no drivers, and only its planned stages.
   const others = rollout.drivers === undefined ? [] : routers.filter((each) => each.stage > stage);
@@ -130,6 +136,18 @@ export function factsOf(
     });
   };
 
+  // Once a router has shown which programs the new rules change, only routers with those programs can test them.
+  const ruleTypes = new Set(
+    routers.flatMap(({ id, stage: own, configs }) => {
+      const seen = own <= stage && configs.some(({ type }) => type === rulesType) ? reports.get(id) : undefined;
+      return seen && verdictOf(seen).state === 'applied' ? (seen.applied?.testingRules ?? []) : [];
+    }),
+  );
+  const testsNoRule = ({ configs, types }: Participant): boolean =>
+    ruleTypes.size > 0 &&
+    configs.every(({ type }) => type === rulesType) &&
+    !types().after.some((type) => ruleTypes.has(type));
+
   const givenOf = (participant: Participant): ReportedRouter | [] => {
     const { id, configs, subjects } = participant;
     const programs = judgedPrograms(participant);
@@ -139,7 +157,12 @@ export function factsOf(
     if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
     const isSame = ({ type }: { readonly type: string }) =>
       programOf(report.applied, type)?.unchangedTypes.includes(type) === true;
-    const goodTypes = programs.flatMap((each) => (each.state.type === 'good' ? each.types : []));
+    const ofRules = programs.filter(({ types }) => types.includes(rulesType));
+    // Rules that leave one of their programs as ill as before have shown nothing for it.
+    const areRulesUnproven = ofRules.some((each) => each.state.type === 'as before');
+    const goodTypes = programs
+      .flatMap((each) => (each.state.type === 'good' ? each.types : []))
+      .filter((type) => type !== rulesType || !areRulesUnproven);
     const isPartlyGood = state.type !== 'good' && goodTypes.length > 0;
     const shown = configs.filter(({ type }) => !isPartlyGood || goodTypes.includes(type));
     const { counts = [], unchecked = [] } = Object.groupBy(
@@ -164,9 +187,11 @@ export function factsOf(
       hasTime: report.hasTime,
       isCatchingUp: hasConfirmedOwnStage && verdict.state === 'pending',
       runsChange: !hasMissedIt && (configs.length === 0 ? subjects.length > 0 : !configs.every(isSame)),
-      lacksChange: verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending',
+      lacksChange:
+        areRulesUnproven ||
+        (verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending'),
       tests: configs.length === 0 ? subjects : subjectsOf(tested),
-      renders: subjectsOf(shown.filter(isSame)),
+      renders: subjectsOf(shown.filter((each) => isSame(each) && (each.type !== rulesType || ruleTypes.size === 0))),
       unchecked: subjectsOf(loaded),
       uncheckedTypes: loaded.map(({ type }) => type),
     };
@@ -198,11 +223,12 @@ export function factsOf(
   // If an earlier attempt has taken its canary offline, only routers that had that attempt may replace it.
   const isBound =
     repeats?.failedOn.some((id) => conditionOf(id).offlineAtStage) && !given.some(({ state }) => state.type === 'good');
-  const presenceOf = ({ id, configs }: Participant): LaterRouter['presence'] => {
-    const seen = reports.get(id);
-    if (seen?.presence !== 'online') return mayBeOnline(id) ? 'unknown' : 'offline';
-    const isAble = seen.applied !== undefined && configs.every(({ type }) => handlesType(seen.applied, type));
-    return isAble && (!isBound || exposedTo(repeats).includes(id)) ? 'able' : 'online';
+  const presenceOf = (participant: Participant): LaterRouter['presence'] => {
+    const { id, configs } = participant;
+    if (reports.get(id)?.presence !== 'online') return mayBeOnline(id) ? 'unknown' : 'offline';
+    const applied = expectedOf(participant);
+    const isAble = applied !== undefined && configs.every(({ type }) => handlesType(applied, type));
+    return isAble && !testsNoRule(participant) && (!isBound || exposedTo(repeats).includes(id)) ? 'able' : 'online';
   };
   const readySubjectsOf = ({ id, configs }: Participant): readonly string[] => {
     const views = programsOf(

@@ -3,6 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
+import { rulesConfigType } from '../../../console/agent-rules/rules-config.js';
 import { makeAuthority } from '../../../console/auth/certificate.js';
 import { parseEdited, patchOf } from '../../../console/model-files/formats/entity-document.js';
 import type { writeChecks } from '../../../console/write/checks.js';
@@ -162,6 +163,8 @@ const locked = async (id: string) => {
   });
 };
 const config = (value: string): string => `spec:\n  type: t.v1\n  data:\n    a: ${value}`;
+const rulesConfig = (signature: string): string =>
+  `spec: {type: ${rulesConfigType.name}, data: {rules: 'router: {apply: {}}', signature: ${signature}}}`;
 const revoked = (disabled: boolean): string => `tags: {quorate.revoked: x}\nspec: {disabled: ${disabled}}`;
 const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
 
@@ -169,7 +172,8 @@ const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
  * Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For
  * `large-data`, see smallest-payload.long.test.ts, for `baseline`, earlier-release.long.test.ts, and for
  * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts,
- * `plain-readers` in plain-readers.long.test.ts, and `windows` in windows.long.test.ts.
+ * `plain-readers` in plain-readers.long.test.ts, `windows` in windows.long.test.ts, and `rule-signers` in
+ * signed-rules.long.test.ts.
  */
 const table: Readonly<
   Record<
@@ -183,6 +187,7 @@ const table: Readonly<
       | 'hand-edits'
       | 'plain-readers'
       | 'windows'
+      | 'rule-signers'
     >,
     readonly Row[]
   >
@@ -236,6 +241,12 @@ const table: Readonly<
       { ...row, at: /undo|import/, says: /every backup has the private key/ },
     ];
   }),
+  rules: [null, rulesConfig('earlier')].map((before) => ({
+    kind: 'config',
+    before,
+    after: rulesConfig('forged'),
+    says: /the config e\d+: the signature of the rules is not one of OpenSSH/,
+  })),
   'schema-format': [
     {
       kind: 'configType',
@@ -250,7 +261,7 @@ const table: Readonly<
 
 test.before(async () => {
   await admin.run(
-    `apply -f ${fileOf('{kind: configType, name: t.v1, spec: {schema: {}}}', `{kind: router, name: canary, ${lab}}`)}`,
+    `apply -f ${fileOf('{kind: configType, name: t.v1, spec: {schema: {}}}', JSON.stringify(rulesConfigType), `{kind: router, name: canary, ${lab}}`)}`,
   );
   await eventually(async () => /✔/.test(await admin.run('rollout policy set --stages site=lab,100% --bake 1ms')), {
     what: 'the policy',
