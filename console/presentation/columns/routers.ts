@@ -2,12 +2,13 @@
 
 import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/judge/members.js';
-import { reportOf, unservedTypesOf } from '../../../messaging/rules/rollout/programs.js';
+import { reportOf, unservedTypesOf, unstartedTypesOf } from '../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { ConfigVerdict } from '../../../messaging/wire/schemas/running-configs.js';
 import { formatAge, formatDuration } from '../format.js';
+import { rulesText } from '../rule-sets.js';
 import type { Level } from '../tones.js';
 import {
   type Cell,
@@ -113,6 +114,8 @@ export function healthFindings(router: RouterView): readonly Cell[] {
   if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${unservedTypesOf(applied).join(', ')}`));
   const since = router.unhealthyForMs === undefined ? '' : ` (for ${formatAge(router.unhealthyForMs)})`;
   if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
+  const unstarted = router.online ? unstartedTypesOf(applied) : [];
+  if (unstarted.length > 0) found.push(stateCell('bad', `runs no config: ${unstarted.join(', ')}`));
   if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.files.join(', ')}`));
   // A rejection and drift have their own text.
   const unproven = applied?.rejectedCount || hasDrifted(router) ? [] : unprovenConfigs(router);
@@ -174,6 +177,7 @@ export const routerColumns = keyedByName({
     cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
   },
   health: { title: 'Health', width: 11, widthMax: 120, ...sortedState(routerHealth) },
+  rules: { title: 'Rules', width: 11, widthMax: 22, dropOrder: 3, ...sortedText(rulesText) },
   position: positionColumn,
   version: { title: 'Version', width: 9, widthMax: 14, dropOrder: 2, ...sortedText((row) => row.version) },
   controller: {

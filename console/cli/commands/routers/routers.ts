@@ -27,6 +27,7 @@ import {
   selectedRouters,
   withoutEntity,
 } from '../../../presentation/labelled-routers.js';
+import { ruleDifferences, runsDeliveredRules } from '../../../presentation/rule-sets.js';
 import { wrap } from '../../../presentation/text.js';
 import { anyText, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
@@ -141,10 +142,11 @@ function shown(
       : tableLines(
           out,
           routers.toSorted((a, b) => byText(a.id, b.id)),
-          columns(out, tagColumnsOf(given), all.some(reportsHealth)),
+          columns(out, tagColumnsOf(given), all),
         );
   if (out.format === 'name') return { json, lines: table };
-  const parts = [table, missingLines(out, missing, given.offline)].filter(({ length }) => length > 0);
+  const differences = ruleDifferences(all.filter(isWanted)).flatMap((each) => wrap(each, out.wrapWidth));
+  const parts = [table, differences, missingLines(out, missing, given.offline)].filter(({ length }) => length > 0);
   return { json, lines: [head, ...parts.flatMap((lines) => ['', ...lines])] };
 }
 
@@ -157,7 +159,11 @@ function missingLines(out: Output, missing: readonly string[], listsAll: boolean
   return wrap(`${plural(missing.length, 'router')} of the model missing: ${names}`, out.wrapWidth);
 }
 
-function columns(out: Output, tags: readonly string[], showsHealth: boolean): readonly Column<LabelledRouter>[] {
+function columns(
+  out: Output,
+  tags: readonly string[],
+  all: readonly LabelledRouter[],
+): readonly Column<LabelledRouter>[] {
   const now = Date.now();
   const shared = pickColumns(routerColumns, [
     'id',
@@ -176,7 +182,12 @@ function columns(out: Output, tags: readonly string[], showsHealth: boolean): re
   const labels = tags.map((tag) => labelColumn(tag, tag, undefined, (row: LabelledRouter) => row.entity));
   return printedColumns<LabelledRouter, RouterReading>(
     out,
-    [...shared, ...labels, ...(showsHealth ? [routerColumns.health] : [])],
+    [
+      ...shared,
+      ...labels,
+      ...(all.some(runsDeliveredRules) ? [routerColumns.rules] : []),
+      ...(all.some(reportsHealth) ? [routerColumns.health] : []),
+    ],
     { now, routers: { readAt: now } },
   );
 }
