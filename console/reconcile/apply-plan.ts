@@ -474,9 +474,11 @@ function inWritingOrder(matched: readonly Match[]): readonly Match[] {
     matched.flatMap((each) => (each.held === undefined ? [] : [[nameKey(each.held), each] as const])),
   );
   const isNew = ({ held }: Match): number => Number(held === undefined);
+  // A site must not try data under the rule that the same files replace.
+  const isData = ({ manifest }: Match): number => Number(typeOfConfig(manifest) !== rulesType);
   const seen = new Set<Match>();
   return matched
-    .toSorted((a, b) => byReferences(a.manifest.kind, b.manifest.kind) || isNew(a) - isNew(b))
+    .toSorted((a, b) => byReferences(a.manifest.kind, b.manifest.kind) || isNew(a) - isNew(b) || isData(a) - isData(b))
     .flatMap((first) => {
       const chain: Match[] = [];
       let next: Match | undefined = first;

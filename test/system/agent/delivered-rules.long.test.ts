@@ -4,6 +4,7 @@ import ava, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
 import { hashOfRule } from '../../../console/agent-rules/rule.js';
 import { parseRules } from '../../../console/agent-rules/rules-config.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
 import { hasKeygen } from '../../support/signers.js';
 import { drawn } from '../../support/texts.js';
 import {
@@ -165,6 +166,19 @@ test('a correction is accepted although the earlier health was failing, and a lo
   await shop.fails({ rules: { app: slow, dns }, configs: { ...configs, app: 'slow' } }, /check failed/);
   await shop.passes({ rules: { app: { ...slow, timeout: '60s' }, dns }, configs: { ...configs, app: 'slow' } });
   t.is(shop.file('app.loaded'), 'slow');
+});
+
+test('one commit changes a rule together with its data, although each fails without the other', async (t) => {
+  const expecting = (word: string) => ({ app: { ...app, health: `grep -q ${word} app.loaded` } });
+  const shop = await startShop(t, { rules: expecting('one'), configs: { app: 'one' } });
+  for (const word of ['two', 'three', 'four']) {
+    await shop.passes({ rules: expecting(word), configs: { app: word } });
+    t.is(shop.loads().at(-1), `app ${word}`);
+  }
+  const { changes } = await shop.cluster.api.request('model.history', { limit: 1 });
+  const undo = await shop.quorate('model', 'undo', ...changes.map(({ position }) => formatPosition(position)), '--yes');
+  t.is(undo.code, 0, outputText(undo));
+  t.is(shop.file('app.loaded'), 'three');
 });
 
 test('a rule that leaves with its config does its onRemove, and otherwise its program and its files stay', async (t) => {

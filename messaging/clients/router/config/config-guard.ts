@@ -33,6 +33,7 @@ export interface ConfigGuardOptions {
   /** Whether an undo brought the data that the model had at this position. Undefined if nobody says. */
   readonly askAboutUndo: (position: Position, types?: readonly string[]) => Promise<UndoAnswer | undefined>;
   readonly window?: Pick<WindowKeeper, 'opensAt'>;
+  readonly awaitsRules?: () => boolean;
   /** Called after each look at the files, with the drift before it and after it. */
   readonly onDrift?: (known: readonly string[], found: readonly string[]) => void;
   readonly settle: (key: string, outcome: Outcome) => void;
@@ -206,6 +207,13 @@ export class ConfigGuard {
     return task && this.#workOf(task);
   }
 
+  /** Whether it has new data to try now. */
+  get isDue(): boolean {
+    const { phase, wanted } = this.#state;
+    const task = phase.name === 'idle' && wanted !== null ? nextTask(this.#state, this.#context()) : undefined;
+    return task !== undefined && !task.isRepeat && task.atMs <= this.#options.clock.now();
+  }
+
   /** A health check that need not be due. Undefined while it is unknown what the program runs. */
   check(): Work | undefined {
     return this.#state.running === null ? undefined : this.#workOf(routineCheck(0));
@@ -242,7 +250,8 @@ export class ConfigGuard {
       const result = await this.#call(this.#state);
       const isUndoAutomatic =
         result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo())?.automatic);
-      const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, this.#context());
+      const context = { ...this.#context(), awaitsRules: this.#options.awaitsRules?.() };
+      const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, context);
       this.#enter(state);
       await this.#save();
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);

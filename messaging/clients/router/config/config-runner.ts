@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { QuorateError, validate } from '../../../wire/errors.js';
+import { rulesType } from '../../../wire/kinds/config.js';
 import { openingText } from '../../../wire/kinds/window.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
@@ -257,6 +258,7 @@ export class ConfigRunner {
       probe,
       askAboutUndo: (position, types = [type].flat()) => this.#options.askAboutUndo({ types: [...types], position }),
       window: this.window,
+      awaitsRules: () => this.#handled.get(rulesType)?.guard?.isDue === true,
       onDrift: (known, found) => handled.notices?.noteDrift(known, found),
       settle: (key, outcome) => versions.settle(key, outcome),
       onChange: () => {

@@ -277,7 +277,7 @@ function beginTrial(
   const { isDisabled, nowMs, times, renders, renderedTypes } = context;
   // The model may have changed during the check.
   if (content === null || isDisabled || (content.key !== state.wanted?.key && content !== state.resumed)) return state;
-  if (content !== state.resumed && mustWait(state, context)) return state;
+  if (content !== state.resumed && (context.awaitsRules || mustWait(state, context))) return state;
   const cause = failureOf(state, content.key)?.cause;
   if (cause === 'cut-off' && !hasContact)
     return withAttempt(state, content.key, { atMs: nowMs + times.contactTimeoutMs });

@@ -123,6 +123,8 @@ export interface GuardContext extends HandlerTraits {
   readonly wallMs?: number;
   /** Positive while the router's window is closed. */
   readonly opensInMs?: number;
+  /** Set while new rules wait to be loaded. Data that has come with them is not tried under the earlier ones. */
+  readonly awaitsRules?: boolean | undefined;
   /** From 0 to below 1. */
   readonly random: number;
 }

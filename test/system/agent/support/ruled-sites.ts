@@ -87,8 +87,8 @@ export async function startRuledSites(t: ExecutionContext, ids: readonly string[
       ]),
       ...ids.map((id) => `- ${JSON.stringify({ kind: 'router', name: id, tags: { shop: id }, spec: { window } })}`),
     ];
-    writeFileSync(path.join(here, 'fleet.yaml'), lines.join('\n'));
-    return path.join(here, 'fleet.yaml');
+    writeFileSync(path.join(here, 'fleet.yaml'), lines.reverse().join('\n'));
+    return here;
   }
 
   await until('the gates', async () =>
