@@ -32,10 +32,12 @@ import { withMonotonicDelay } from './dial/reconnect-delay.js';
 import { inOrder, ownFirst } from './dial/server-order.js';
 import { watchOver } from './dial/watchdog.js';
 import { connectWebSocket, usesWebSockets } from './dial/websocket.js';
+import { WebSocketOpener } from './dial/websocket-opener.js';
 import { exceededLimitOf, isInboxRefused, NoServerAnswers, natsFailureOf, refusedInboxRemedy } from './failure.js';
 import type { ConnectionOptions } from './options.js';
 import { isHangUp, mayHideRefusal, refusalAfterGreeting } from './probes/hang-up.js';
 import { explainOutages } from './probes/outage.js';
+import { withProxyNamed } from './proxy/note.js';
 import { addMultiplexer } from './requests/multiplexer.js';
 import { lameDucks, leaveServers } from './search/leave.js';
 import type { Candidate } from './search/trials.js';
@@ -53,6 +55,8 @@ export const NatsEvents = {
   Error: 'error',
 } as const satisfies Readonly<Record<string, Status['type']>>;
 export type NatsEvents = (typeof NatsEvents)[keyof typeof NatsEvents];
+
+type DialOptions = NatsOptions & { readonly webSockets: WebSocketOpener };
 
 /** Default of {@link ConnectionOptions.provenEveryMs}. */
 const provenEveryMs = 1_000;
@@ -103,11 +107,13 @@ export async function openPinned(options: ConnectionOptions, pin?: Pin): Promise
   }
 }
 
-export async function connect(given: NatsOptions, pin?: Pin): Promise<NatsConnection> {
+export async function connect(dial: Partial<DialOptions>, pin?: Pin): Promise<NatsConnection> {
+  const { webSockets = new WebSocketOpener(), ...given } = dial;
   const course = new Course();
   const options = withLookupTime(withMonotonicDelay(course.applyTo(given, pin)));
-  const isWebSocket = usesWebSockets([options.servers ?? []].flat());
-  return course.attach(await (isWebSocket ? connectWebSocket(options, () => course.webSocketIp) : connectTcp(options)));
+  if (!usesWebSockets([options.servers ?? []].flat())) return course.attach(await connectTcp(options));
+  course.webSockets = webSockets;
+  return course.attach(await connectWebSocket(options, webSockets, () => course.webSocketIp));
 }
 
 /** Returns the function that opens trial connections like `connection`, which was opened with `options`. */
@@ -194,14 +200,14 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
     (connection) => connection.close(),
     () => undefined,
   );
-  throw reason ?? unexplained();
+  throw reason ?? natsOptions.webSockets.explain(unexplained());
 }
 
 /**
  * Opens a connection that keeps reconnecting even if its credentials are later refused, because they may be renewed.
  * `beforeAttempt` can stop the attempts by throwing.
  */
-async function connectPersistently(natsOptions: NatsOptions, beforeAttempt?: () => void): Promise<NatsConnection> {
+async function connectPersistently(natsOptions: DialOptions, beforeAttempt?: () => void): Promise<NatsConnection> {
   let isRefused = false;
   const connection = await connect({
     ...natsOptions,
@@ -232,7 +238,7 @@ function untilRefused(): FirstConnectFn {
   };
 }
 
-export function toNatsOptions(options: ConnectionOptions): NatsOptions {
+export function toNatsOptions(options: ConnectionOptions): DialOptions {
   const tls = options.tls ?? (options.servers.some(asksForTls) ? {} : undefined);
   const { usable, skipped } = sortOutAddresses(options.servers);
   // Without any server, the library would dial its default address.
@@ -242,6 +248,7 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
     servers: [...servers],
     noRandomize: options.inOrder === true,
     reconnectToServer: options.inOrder === true ? inOrder(servers, options.pauseMs) : inOrder([]),
+    webSockets: new WebSocketOpener(options.proxyEnv),
     name: options.name,
     user: options.passwordFile === undefined ? options.user : undefined,
     pass: options.passwordFile === undefined ? options.password : undefined,
@@ -334,8 +341,10 @@ export function asConnectionError(
   servers: readonly string[],
   files: Pick<ConnectionOptions, 'credsFile' | 'tls'> = {},
 ): QuorateError {
-  if (error instanceof QuorateError) return error;
-  const where = servers.join(', ');
+  return error instanceof QuorateError ? error : withProxyNamed(worded(error, servers.join(', '), files), error);
+}
+
+function worded(error: unknown, where: string, files: Pick<ConnectionOptions, 'credsFile' | 'tls'>): QuorateError {
   const reason = reasonOf(error);
   const failure = natsFailureOf(error);
   const refused = `the NATS server at ${where} refused the connection: ${reason}`;

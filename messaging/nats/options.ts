@@ -29,6 +29,8 @@ export interface ConnectionOptions {
     /** For servers with `handshake_first`, which send their greeting only after the TLS handshake. */
     readonly handshakeFirst?: boolean;
   };
+  /** The variables `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`, for WebSocket addresses. Default: `process.env`. */
+  readonly proxyEnv?: Readonly<Record<string, string | undefined>>;
   readonly connectTimeoutMs?: number;
   /** Further names under which the certificate of a host is accepted. Default: none. */
   readonly tlsNamesOf?: (host: string) => readonly string[];

@@ -21,6 +21,7 @@ import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { denialOf, hasTimedOut, natsFailureOf } from '../../../messaging/nats/failure.js';
 import { isOpenToNetwork } from '../../../messaging/nats/probes/open-server.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/probes/server-probe.js';
+import { afterProxyNote, proxyNoteOf } from '../../../messaging/nats/proxy/note.js';
 import { isToLeafNode } from '../../../messaging/nats/search/past-leaf-nodes.js';
 import { searchServers } from '../../../messaging/nats/search/trials.js';
 import { usualServers } from '../../../messaging/rules/health/judge/partial-view.js';
@@ -90,17 +91,14 @@ async function logIn(
   tls: TlsGiven | undefined,
   entered: Entered[],
 ): Promise<{ readonly facts: ServerFacts; readonly isAccepted: boolean }> {
-  const probe = await probeServer(url, tls, options.timeoutMs).then(
+  const probe = await probeServer(url, tls, options.timeoutMs, options.connection.proxyEnv).then(
     (value) => ({ ok: true, value }) as const,
-    (error: unknown) =>
-      ({
-        ok: false,
-        reason: reasonOf(error),
-        remedy: error instanceof QuorateError ? error.remedy : undefined,
-      }) as const,
+    failedProbe,
   );
   const isLeafPortOpen =
     probe.ok &&
+    // The test of that port needs a direct route.
+    probe.value.proxy?.type !== 'used' &&
     hasLeafPortFault(probe.value.info.version) &&
     (await hasLeafPort(url, options.connection.credsFile, options.timeoutMs));
   const facts: ServerFacts = { url, isLoopback: isLoopback(url), probe, isLeafPortOpen, connection: null };
@@ -111,6 +109,16 @@ async function logIn(
   } catch (error) {
     return { facts: refused(facts, error), isAccepted: false };
   }
+}
+
+function failedProbe(error: unknown) {
+  const note = proxyNoteOf(error);
+  const remedy = error instanceof QuorateError ? error.remedy : undefined;
+  return {
+    ok: false,
+    reason: note === undefined ? reasonOf(error) : afterProxyNote(note, reasonOf(error)),
+    remedy: note?.type === 'failed' ? note.remedy : remedy,
+  } as const;
 }
 
 /** Adds the further servers to which the given names and balancers lead, so that their routes are tested too. */

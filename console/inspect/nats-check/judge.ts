@@ -12,6 +12,7 @@ import {
 } from '../../../messaging/nats/needs.js';
 import { openServerRemedy, openServerText, untestedServerText } from '../../../messaging/nats/probes/open-server.js';
 import type { ServerProbe } from '../../../messaging/nats/probes/server-probe.js';
+import { afterProxyNote } from '../../../messaging/nats/proxy/note.js';
 import { dateOf } from '../../../messaging/rules/health/judge/certificates.js';
 import { certificateWarnDays } from '../../../messaging/rules/health/judge/limits.js';
 import { fail, ok, warn } from '../../../messaging/rules/operations/finding.js';
@@ -81,7 +82,14 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
     );
   if (connection?.ok === false)
     return fail(check, `${url}, ${server}, refuses the connection: ${connection.reason}`, connection.remedy);
-  return ok(check, `${url} accepts the connection: ${server}`);
+  const { proxy } = probe.value;
+  if (proxy?.type === 'failed')
+    return warn(
+      check,
+      afterProxyNote(proxy, `${url} accepts the connection: ${server}`),
+      `${proxy.remedy} If this server needs no proxy, add its host to NO_PROXY.`,
+    );
+  return ok(check, `${url} accepts the connection${proxy === undefined ? '' : ` ${proxy.sentence}`}: ${server}`);
 }
 
 function versionFindings(servers: readonly ServerFacts[]): readonly Finding[] {

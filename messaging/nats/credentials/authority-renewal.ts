@@ -72,7 +72,7 @@ export function isRenewalOf(held: X509Certificate, offered: X509Certificate, now
 
 /** Asks the servers for a renewal of each authority that expires within `aheadMs`. Never rejects. */
 export async function learnRenewals(
-  { servers, tls }: Pick<ConnectionOptions, 'servers' | 'tls'>,
+  { servers, tls, proxyEnv }: Pick<ConnectionOptions, 'servers' | 'tls' | 'proxyEnv'>,
   now: number,
   aheadMs = 0,
 ): Promise<void> {
@@ -80,7 +80,7 @@ export async function learnRenewals(
   if (due.length === 0) return;
   const { probeServer } = await import('../probes/server-probe.js');
   const ask = (server: string) =>
-    probeServer(server, { handshakeFirst: tls?.handshakeFirst }, answerMaxMs).catch(() => null);
+    probeServer(server, { handshakeFirst: tls?.handshakeFirst }, answerMaxMs, proxyEnv).catch(() => null);
   const offers = (await Promise.all(servers.map(ask))).flatMap((probe) => probe?.tls?.chain ?? []);
   for (const held of due)
     for (const offered of offers)

@@ -6,6 +6,7 @@ import type { NatsConnection, ConnectionOptions as NatsOptions } from 'nats';
 import { pollUntil } from '../../util/poll.js';
 import { addressOf, hostOf, isWebSocket, parseAddress, withPort } from '../address.js';
 import { addServers } from './announced.js';
+import type { WebSocketOpener } from './websocket-opener.js';
 
 /** One of the addresses of a name. */
 export interface Pin {
@@ -25,6 +26,7 @@ export class Course {
   readonly pinned = new Map<string, Pin & { readonly server: string }>();
   /** A WebSocket must dial the name, so only its next lookup is pinned. */
   webSocketIp: string | undefined;
+  webSockets: WebSocketOpener | undefined;
 
   /** Returns the server that the library must know for the next attempt. */
   aim(server: string, pin: Pin | undefined): string {
@@ -71,6 +73,10 @@ export class Course {
 export function serverOf(connection: NatsConnection, listen = connection.getServer()): string {
   return courses.get(connection)?.pinned.get(listen)?.server ?? listen;
 }
+
+/** Whether the connection goes through a proxy. */
+export const isTunnelled = (connection: NatsConnection): boolean =>
+  courses.get(connection)?.webSockets?.proxyNote?.type === 'used';
 
 /** The `HOST:PORT` of each configured server. */
 export function serversOf(connection: NatsConnection): readonly string[] {

@@ -1,7 +1,4 @@
-/**
- * Connections to the WebSocket port of nats-server, for networks that let only HTTPS through. The package `ws` provides the
- * socket, because Node's own WebSocket accepts neither a certificate authority nor a client certificate.
- */
+/** Connections to the WebSocket port of nats-server, for networks that let only HTTPS through. */
 
 import { lookup as lookUpHost } from 'node:dns';
 import type { LookupFunction } from 'node:net';
@@ -9,6 +6,7 @@ import { type NatsConnection, type ConnectionOptions as NatsOptions, wsconnect }
 import { QuorateError } from '../../wire/errors.js';
 import { isWebSocket } from '../address.js';
 import { trustIntermediates } from '../credentials/certificates.js';
+import type { WebSocketOpener } from './websocket-opener.js';
 
 /**
  * Timeout for closing the socket. A hung server never confirms the close, and the library reconnects only after the
@@ -28,6 +26,7 @@ export function usesWebSockets(servers: readonly string[]): boolean {
 
 export async function connectWebSocket(
   { tls, ...options }: NatsOptions,
+  opener: WebSocketOpener,
   pinnedIp: () => string | undefined,
 ): Promise<NatsConnection> {
   // As with TCP, TLS settings or a single TLS address make TLS mandatory for every server.
@@ -36,25 +35,18 @@ export async function connectWebSocket(
     throw new QuorateError('invalid-config', `${plain} has no TLS, but other settings ask for it`, {
       remedy: 'Give wss:// addresses, or leave out the settings for TLS.',
     });
-  const { WebSocket } = await import('ws');
   // The library reports every failure as "connection closed", so keep the socket's own error and report that instead.
   let socketError: Error | undefined;
-  const { waitOnFirstConnect: goesOn } = options;
+  const explained = (error: unknown) => opener.explain(socketError ?? error) as Error;
+  const { waitOnFirstConnect: goesOn, timeout: timeoutMs = Number.POSITIVE_INFINITY } = options;
   const connecting = wsconnect({
     ...options,
     waitOnFirstConnect:
-      typeof goesOn === 'function' ? (failure) => goesOn({ ...failure, error: socketError ?? failure.error }) : goesOn,
+      typeof goesOn === 'function' ? (failure) => goesOn({ ...failure, error: explained(failure.error) }) : goesOn,
     wsFactory: async (url) => {
       const lookup: LookupFunction = (host, given, done) => lookUpHost(pinnedIp() ?? host, given, done);
-      const settings = {
-        ...trustIntermediates(tls?.ca),
-        lookup,
-        ca: tls?.ca,
-        cert: tls?.cert,
-        key: tls?.key,
-        closeTimeout: closeMaxMs,
-      };
-      const socket = new WebSocket(url, settings);
+      const files = { ...trustIntermediates(tls?.ca), ca: tls?.ca, cert: tls?.cert, key: tls?.key };
+      const socket = await opener.open(url, { tls: files, lookup, timeoutMs, closeTimeout: closeMaxMs });
       socketError = undefined;
       socket.on('error', (error) => {
         // Ignore the error that results when the library itself closes a socket that did not open in time.
@@ -63,5 +55,5 @@ export async function connectWebSocket(
       return { socket: socket as unknown as globalThis.WebSocket };
     },
   });
-  return connecting.catch((error: unknown) => Promise.reject(socketError ?? error));
+  return connecting.catch((error: unknown) => Promise.reject(explained(error)));
 }

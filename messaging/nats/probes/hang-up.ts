@@ -3,7 +3,7 @@
  * is then often still writing its login, and sees only a broken socket instead of the server's error.
  */
 import { connect } from 'node:net';
-import { parseAddress } from '../address.js';
+import { isWebSocket, parseAddress } from '../address.js';
 
 /** How long to wait for an error. A server that refuses sends it immediately after its greeting. */
 const listenMs = 200;
@@ -23,7 +23,8 @@ export function mayHideRefusal(error: unknown): boolean {
 /** Connects without writing anything, and returns the error that the server sends after its greeting; null if there is none. */
 export function refusalAfterGreeting(server: string): Promise<Error | null> {
   const address = parseAddress(server);
-  if (address === null) return Promise.resolve(null);
+  // A WebSocket port sends nothing before a request, and may be reachable only through a proxy.
+  if (address === null || isWebSocket(server)) return Promise.resolve(null);
   return new Promise((resolve) => {
     let heard = '';
     const socket = connect({ host: address.host, port: address.port, timeout: listenMs });

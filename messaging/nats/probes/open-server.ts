@@ -33,8 +33,8 @@ export async function isOpenToNetwork(
 }
 
 async function sendAnonymously(subject: string, server: string, options: ConnectionOptions): Promise<void> {
-  const { name, connectTimeoutMs, tls } = options;
-  const given = toNatsOptions({ name, connectTimeoutMs, tls, servers: [urlOf(server, options.servers)] });
+  const { name, connectTimeoutMs, tls, proxyEnv } = options;
+  const given = toNatsOptions({ name, connectTimeoutMs, tls, proxyEnv, servers: [urlOf(server, options.servers)] });
   const anonymous = await connect({ ...given, reconnect: false, ignoreClusterUpdates: true });
   anonymous.publish(subject);
   await anonymous.flush().finally(() => anonymous.close());

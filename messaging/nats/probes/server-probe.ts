@@ -13,8 +13,11 @@ import { parseOrUndefined } from '../../util/try-or.js';
 import { QuorateError } from '../../wire/errors.js';
 import { isWebSocket, parseAddress } from '../address.js';
 import { offersTls, trustIntermediates } from '../credentials/certificates.js';
+import { WebSocketOpener } from '../dial/websocket-opener.js';
 import { exceededLimitOf } from '../failure.js';
 import { limitRemedies } from '../needs.js';
+import type { ProxyNote } from '../proxy/note.js';
+import type { ProxyEnv } from '../proxy/variables.js';
 import { mayHideRefusal, refusalAfterGreeting } from './hang-up.js';
 
 const infoSchema = z.object({
@@ -49,6 +52,8 @@ export interface ServerProbe {
     /** Why the certificate is not trusted; null if it is. */
     readonly problem: string | null;
   } | null;
+  /** Set if a proxy applies to the address. */
+  readonly proxy?: ProxyNote | undefined;
 }
 
 /** Contents of the given certificate files. */
@@ -72,8 +77,13 @@ class Silence extends Error {}
  * Reads the INFO line and the certificates of a server.
  * @throws Error with the reason if they cannot be read, or a QuorateError if the remedy is known.
  */
-export async function probeServer(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
-  if (isWebSocket(url)) return probeWebSocket(url, tls, timeoutMs);
+export async function probeServer(
+  url: string,
+  tls: TlsGiven | undefined,
+  timeoutMs: number,
+  proxyEnv?: ProxyEnv,
+): Promise<ServerProbe> {
+  if (isWebSocket(url)) return probeWebSocket(url, tls, timeoutMs, new WebSocketOpener(proxyEnv));
   try {
     return await probeSocket(url, tls, timeoutMs);
   } catch (error) {
@@ -145,9 +155,13 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
   }
 }
 
-async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
-  const { WebSocket } = await import('ws');
-  const socket = new WebSocket(url, { ...examining(tls), maxPayload: infoBytesMax });
+async function probeWebSocket(
+  url: string,
+  tls: TlsGiven | undefined,
+  timeoutMs: number,
+  opener: WebSocketOpener,
+): Promise<ServerProbe> {
+  const socket = await opener.open(url, { tls: examining(tls), timeoutMs, maxPayload: infoBytesMax });
   socket.on('error', () => undefined);
   let found: ServerProbe['tls'] = null;
   socket.once('upgrade', (response) => {
@@ -156,9 +170,9 @@ async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs:
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     const [greeting] = await once(socket, 'message', { signal });
-    return { info: infoIn(String(greeting)), tls: found };
+    return { info: infoIn(String(greeting)), tls: found, proxy: opener.proxyNote };
   } catch (error) {
-    throw signal.aborted ? new Silence(`no answer within ${timeoutMs} ms`) : error;
+    throw opener.explain(signal.aborted ? new Silence(`no answer within ${timeoutMs} ms`) : error);
   } finally {
     socket.terminate();
   }

@@ -9,7 +9,7 @@ import type { NatsConnection } from 'nats';
 import { addressOf, parseAddress, withPort } from '../address.js';
 import { offersTls } from '../credentials/certificates.js';
 import { announcedBy } from '../dial/announced.js';
-import { type Pin, serverOf } from '../dial/move.js';
+import { isTunnelled, type Pin, serverOf } from '../dial/move.js';
 
 export interface Candidate {
   /** The address as it was given. */
@@ -66,7 +66,8 @@ async function candidatesOf(
   { from, lookup = systemLookup, retriesCurrent }: ServerSearch,
 ): Promise<readonly Listed[]> {
   const { host = '', port = 0, hostAndPort = server } = parseAddress(server) ?? {};
-  const ips = isIP(host) === 0 ? [...new Set(await lookup(host).catch(() => []))] : [];
+  // A proxy resolves names itself, and the site may have no name server that answers.
+  const ips = isIP(host) === 0 && !isTunnelled(from) ? [...new Set(await lookup(host).catch(() => []))] : [];
   const isTls = offersTls(from.info);
   if (ips.length > 1)
     return ips
