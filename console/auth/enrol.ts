@@ -20,6 +20,7 @@ import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { obtainCreds, overRouterLink } from './key-request.js';
 import { configuredRouter, currentServers, routerConfig, routerFilesIn } from './router-config.js';
 import { writeRouterFile } from './router-file.js';
+import { storedProxy } from './router-proxy.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -37,7 +38,12 @@ const acceptedPollMs = 100;
  * Enrols the router that the token names. It is safe to repeat with the same token and folder.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
-export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
+export async function enrol(
+  token: EnrolmentToken,
+  directory: string,
+  now: number,
+  proxyEnv = storedProxy(directory),
+): Promise<EnrolledRouter> {
   makeDirectory(directory, 0o700);
   const files = routerFilesIn(directory);
   refuseOtherRouter(token, directory);
@@ -53,7 +59,7 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   const servers = await currentServers(token.servers, directory, token.cluster);
   writeSecretFile(tls.caFile, authority);
   try {
-    const own = { ...overRouterLink, servers, tls, name: `quorate enrol ${token.router}` };
+    const own = { ...overRouterLink, servers, tls, proxyEnv, name: `quorate enrol ${token.router}` };
     const publicKey =
       token.jwt === undefined
         ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)

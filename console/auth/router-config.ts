@@ -44,11 +44,12 @@ export function routerConfig(token: EnrolmentToken, directory: string, path: str
 }
 
 /** The router that a config file names; its fields are undefined if there is no such file. @throws QuorateError `invalid-config` */
-export function configuredRouter(path: string): { readonly cluster: unknown; readonly id: unknown } {
+export function configuredRouter(path: string): Readonly<Record<'cluster' | 'id' | 'nats' | 'dataDir', unknown>> {
   const text = existsSync(path) ? readTextFile(path) : '';
   try {
     const held = spellingsIn(Object(parseYaml(text, { texts: true })));
-    return { cluster: valueAt(held, ['cluster']), id: valueAt(held, ['router', 'id']) };
+    const at = (key: string): unknown => valueAt(held, key.split('.'));
+    return { cluster: at('cluster'), id: at('router.id'), nats: at('nats'), dataDir: at('router.dataDir') };
   } catch (error) {
     throw yamlError(error, text, path);
   }

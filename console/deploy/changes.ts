@@ -14,6 +14,7 @@ import {
   statSync,
   utimesSync,
 } from 'node:fs';
+import { dirname } from 'node:path';
 import { replaceFileSync, syncFolder } from '../../messaging/files/atomic-file.js';
 import { keepAside, keepCopy } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
@@ -91,6 +92,8 @@ export function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined
 function accessOf(wanted: Ownership, found: Stats | undefined): FileAccess {
   const { owner = 'root', group = 'root', mode, reader } = wanted;
   if (found !== undefined && reader !== undefined) return settingsAccess(found, reader, found.isDirectory());
+  const folder = wanted.isOwnedLikeFolder ? statSync(dirname(wanted.path), { throwIfNoEntry: false }) : undefined;
+  if (folder !== undefined) return { uid: folder.uid, gid: folder.gid, mode };
   return { uid: idOf('passwd', owner) ?? -1, gid: idOf('group', group) ?? -1, mode };
 }
 
@@ -104,7 +107,8 @@ function isOwnedAs(found: Stats, wanted: Ownership): boolean {
 function described(wanted: Ownership, found: Stats | undefined): string {
   const { path, owner = 'root', group = 'root', reader } = wanted;
   const { uid, gid, mode } = accessOf(wanted, found);
-  const names = found && reader ? `${nameOf('passwd', uid)}:${nameOf('group', gid)}` : `${owner}:${group}`;
+  const isInherited = (found && reader) || wanted.isOwnedLikeFolder;
+  const names = isInherited ? `${nameOf('passwd', uid)}:${nameOf('group', gid)}` : `${owner}:${group}`;
   return `${path} (0${mode.toString(8)} ${names})`;
 }
 

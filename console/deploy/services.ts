@@ -24,6 +24,8 @@ export interface Ownership {
   readonly group?: string;
   /** If set, the owner and the mode above are only for a new path. One that exists keeps its own, if this user can read it. */
   readonly reader?: Account | undefined;
+  /** If true, the path belongs to the owner of its folder. systemd hands a state directory over as a whole. */
+  readonly isOwnedLikeFolder?: boolean;
 }
 
 export interface HostFile extends Ownership {
@@ -191,6 +193,13 @@ export function routerService(
       ...[...unit.files, ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : [])].map(ofRoot),
     ],
   };
+}
+
+/** Without `text`, a present file keeps its content. An emptied file stays, so that its time shows if a restart is due. */
+export function withProxyFile(service: Service, path: string, text: string | undefined): Service {
+  if (text === undefined && !existsSync(path)) return service;
+  const file: HostFile = { path, mode: 0o600, isOwnedLikeFolder: true, content: (present) => text ?? present ?? '' };
+  return { ...service, files: [file, ...service.files] };
 }
 
 /** The user that our own files give the router's unit. */

@@ -1,12 +1,15 @@
 /** Makes this machine a router of the cluster, or updates its service. */
 
 import { existsSync, readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { proxyVariables } from '../../../messaging/nats/proxy/variables.js';
 import { fail, warn } from '../../../messaging/rules/operations/finding.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { enrol } from '../../auth/enrol.js';
 import { configuredRouter } from '../../auth/router-config.js';
+import { proxyFileIn, readProxyFile } from '../../auth/router-proxy.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import { packageRoot } from '../../package-paths.js';
 import type { CheckFlags } from '../../terminal/confirm.js';
@@ -20,7 +23,8 @@ import { hostConfigPaths } from '../layout.js';
 import { awaitPrograms, healthyOf, successorsOf } from '../new-rules.js';
 import { otherRouterCopy, routerCopyFinding } from '../program-change.js';
 import { programFindings } from '../programs.js';
-import { routerService, routerUser } from '../services.js';
+import { nextProxySetting } from '../proxy-setting.js';
+import { routerService, routerUser, withProxyFile } from '../services.js';
 import { awaitRouter, type Patience } from '../started.js';
 import { nextUser, presentUser, runsAsOtherUser } from '../unit-user.js';
 import { Report } from './install-report.js';
@@ -36,7 +40,7 @@ export interface RouterInstallOptions extends CheckFlags {
   readonly readInstalled: () => Promise<AgentInstallation | null>;
 }
 
-export async function installRouter({ out, signal }: CommandContext, given: RouterInstallOptions): Promise<void> {
+export async function installRouter({ out, env, signal }: CommandContext, given: RouterInstallOptions): Promise<void> {
   const { installed, issued } = given;
   const token = issued && { ...issued, servers: [...(given.servers ?? issued.servers)] };
   const id = token?.router ?? String(installed);
@@ -46,18 +50,24 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
     ...programFindings(['journalctl']),
     ...(token === null ? [] : otherRouterFindings(token)),
   ]);
+  const proxy = takeProxySetting(env, token?.servers ?? given.servers);
   const agent = await given.readAgent();
   const used = otherRouterCopy();
   const switched =
     used === undefined ? [] : [routerCopyFinding(used, { folder: packageRoot, version: softwareVersion })];
-  report.check([...(agent === null ? [] : [...agentFindings(agent), ...checkFindings(agent)]), ...switched]);
+  report.check([
+    ...(agent === null ? [] : [...agentFindings(agent), ...checkFindings(agent)]),
+    ...switched,
+    ...proxy.findings,
+  ]);
   for (const { outcome, sentence } of switched) if (outcome === 'ok' && !given.verbose) out.note(`Note: ${sentence}.`);
   for (const sentence of agent?.leftBehind ?? []) out.warn(sentence);
+  for (const sentence of proxy.notes) out.note(sentence);
   if (agent === null)
     out.note('This router has no rule, so it will configure no program. --agent FILE installs rules.');
   report.apply(userChanges({ user: routerUser(agent), home: at.dataFolder }));
   if (token !== null) {
-    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now()));
+    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now(), proxy.variables));
     else out.note('Whether the token is still unused shows only when the router enrols.');
     report.apply([{ key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
   }
@@ -65,7 +75,7 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
   const user = presentUser(at.units.router);
   if (user !== undefined && !runsAsOtherUser(at.units.router)) report.apply(handOverChanges(at.routerFolder, user));
   const patience = { timeoutMs: given.timeoutMs, signal };
-  const changes = changesFor([routerService(token, agent, given.servers)]);
+  const changes = changesFor([withProxyFile(routerService(token, agent, given.servers), proxy.file, proxy.text)]);
   const hasNewRules = agent?.section !== undefined && !given.dryRun && changes.some(({ stops }) => stops);
   const earlier = hasNewRules ? await out.during('Checking the programs', earlierRules(given)) : undefined;
   const watched = earlier ? successorsOf(earlier.healthy, agent?.programs ?? []) : [];
@@ -84,6 +94,16 @@ export async function installRouter({ out, signal }: CommandContext, given: Rout
       awaitRouter(id, patience, (text) => out.warn(text)),
     ),
   );
+}
+
+/** Also removes the variables from this process, because it runs commands of the rules too. */
+function takeProxySetting(env: NodeJS.ProcessEnv, servers: readonly string[] | undefined) {
+  const config = hostConfigPaths.router;
+  const { nats, dataDir } = configuredRouter(config);
+  const folder = typeof dataDir === 'string' ? resolve(dirname(config), dataDir) : at.routerFolder;
+  const setting = nextProxySetting(readProxyFile(folder), env, servers ?? String(nats).split(','));
+  for (const name of proxyVariables.flatMap((each) => [each, each.toLowerCase()])) delete process.env[name];
+  return { ...setting, file: proxyFileIn(folder) };
 }
 
 function checkFindings(agent: AgentInstallation): readonly Finding[] {

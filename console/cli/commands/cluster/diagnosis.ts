@@ -91,6 +91,12 @@ export const checkNatsCommand = defineCommand({
     }),
     controllerId: configuredId(controllerIdFlag.env, controllerIdFlag.key),
     routerId: configuredId('QUORATE_ROUTER_ID', 'router.id'),
+    routerDirectory: setting({
+      key: 'router.dataDir',
+      hidden: true,
+      describe: 'Data directory of the router, which may hold its proxy',
+      schema: path.optional(),
+    }),
     ...connectionSettings,
     as: setting({ ...clientSettings.as, schema: text(identifierSchema).optional() }),
     context: clientSettings.context,
@@ -110,13 +116,14 @@ export const checkNatsCommand = defineCommand({
       'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
   },
   async run({ out, target, variablesAdvice }, given) {
-    const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }] = await Promise.all([
+    const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }, { storedProxy }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
       import('../../../deploy/unit-access.js'),
+      import('../../../auth/router-proxy.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
-    const connection = connectionOptions(given);
+    const connection = { ...connectionOptions(given), proxyEnv: storedProxy(given.routerDirectory) };
     const { timeoutMs = role === 'router' ? 30_000 : 5_000 } = given;
     const facts = await out.during(
       `Trying ${plural(given.nats.length, 'NATS server')}`,

@@ -13,6 +13,7 @@ import { enrol } from '../../../auth/enrol.js';
 import { ignoreSecrets } from '../../../auth/gitignore.js';
 import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
 import { currentServers } from '../../../auth/router-config.js';
+import { storedProxy } from '../../../auth/router-proxy.js';
 import { path } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
@@ -78,8 +79,9 @@ export const routerRotateCommand = defineCommand({
       });
     const creds = readCreds(credsFile);
     const router = toIdentifier(userClaimsOf(creds)?.name ?? '');
-    const configured = connectionOptions(given);
-    const servers = await currentServers(configured.servers, given.dataDirectory ?? dirname(credsFile), cluster);
+    const directory = given.dataDirectory ?? dirname(credsFile);
+    const configured = { ...connectionOptions(given), proxyEnv: storedProxy(directory) };
+    const servers = await currentServers(configured.servers, directory, cluster);
     const own = { ...configured, ...overRouterLink, servers, credsFile, name: `quorate rotate ${router}` };
     const connection = await openConnection({ ...own, inbox: subjectsOf(cluster).inbox('router', router) });
     try {
