@@ -7,6 +7,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { keepaliveMaxMs } from '../../../../messaging/wire/schemas/router.js';
+import { storedProxy } from '../../../auth/router-proxy.js';
 import { choice, durationMs, text } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
@@ -88,7 +89,7 @@ export const routerCommand = defineCommand({
       cluster: given.cluster,
       id: given.id,
       servers,
-      credentials,
+      credentials: { ...credentials, proxyEnv: storedProxy(given.dataDirectory) },
       dataDirectory: given.dataDirectory,
       version: softwareVersion,
       protocol: spokenVersions(context.env),
