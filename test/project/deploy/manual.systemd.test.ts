@@ -236,9 +236,7 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   const first = await host(1);
   await first.succeed("sed -i 's/keep: 28/keep: 7 # ours/' /etc/quorate/quorate.yaml");
   await first.succeed('echo \'http: "127.0.0.1:8222"\' >>/etc/quorate/nats/local.conf; cp ctrl1.bundle old.bundle');
-  await first.succeed(
-    `cat >>/etc/quorate/nats/local.conf <<'END'\n${textBlockOf('../reference/hosts.md', 'websocket {')}END`,
-  );
+  await first.succeed(`cat >>/etc/quorate/nats/local.conf <<'END'\n${textBlockOf('proxy.md', 'websocket {')}END`);
   const certificate = () => second.succeed('cat /etc/quorate/nats/server.pem');
   const old = await certificate();
   t.regex(await follow(t, section('Renew the certificates')), /New bundles are installed on ctrl1, ctrl2 and ctrl4/);
@@ -250,7 +248,7 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   await first.succeed('journalctl --unit quorate-nats | grep "http monitor on 127.0.0.1:8222"');
   await refuses(t, first, 'quorate deploy install old.bundle', /a later bundle of ctrl1 is installed/);
   await sees('quorate status', /Healthy: 3 of 3/);
-  await sees('quorate status --nats wss://10.0.0.1:8443', /Healthy: 3 of 3/);
+  await sees('quorate status --nats wss://10.0.0.1', /Healthy: 3 of 3/);
 });
 
 chapter('services follow a new package, and links to a new Node and nats-server', async (t) => {
