@@ -16,7 +16,7 @@ export const suites = {
     folders: below('system', ['agent', 'rollouts', 'router', 'router-config', 'router-link', 'router-service']),
     tools: ['nginx', 'haproxy', 'busybox', 'jq', 'age', 'age-keygen', ...otherServers],
   },
-  nats: { folders: ['system/messaging', 'system/security'], tools: ['haproxy', ...otherServers] },
+  nats: { folders: ['system/messaging', 'system/security'], tools: ['haproxy', 'tinyproxy', ...otherServers] },
   console: { folders: ['ui'], tools: ['jq', ...otherServers] },
   faults: { folders: ['faults', 'bench'], tools: ['spin'] },
   hosts: {
@@ -32,6 +32,7 @@ export const suites = {
       'age',
       'age-keygen',
       'dnsmasq',
+      'tinyproxy',
       'prometheus-node-exporter',
       'promtool',
       'prometheus',

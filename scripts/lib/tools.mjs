@@ -170,6 +170,17 @@ export const tools = [
     remedies: ['Debian, Ubuntu: apt-get install haproxy', 'macOS: brew install haproxy'],
   },
   {
+    name: 'tinyproxy',
+    versionArguments: ['-v'],
+    versionPattern: /tinyproxy (\d+)\.(\d+)/,
+    versionMin: [1, 10],
+    package: { name: 'tinyproxy-bin' },
+    file: 'usr/bin/tinyproxy',
+    onRequest: true,
+    without: 'the tests of sites behind a proxy are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install tinyproxy-bin', 'macOS: brew install tinyproxy'],
+  },
+  {
     name: 'dnsmasq',
     versionArguments: ['--version'],
     versionPattern: /version (\d+)\.(\d+)/,

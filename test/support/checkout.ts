@@ -15,6 +15,7 @@ export type ToolName =
   | 'kubectl'
   | 'nginx'
   | 'haproxy'
+  | 'tinyproxy'
   | 'dnsmasq'
   | 'prometheus-node-exporter'
   | 'age'
