@@ -8,7 +8,13 @@ import { keyTags, revokedTag } from '../../../messaging/rules/registers/revocati
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { automaticIdOf, nthRequestId, revertIdOf } from '../../../messaging/wire/identifiers.js';
-import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/wire/kinds/config.js';
+import {
+  configIdsOf,
+  type NextData,
+  nextOfConfig,
+  rulesType,
+  typeOfConfig,
+} from '../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../messaging/wire/kinds/kind.js';
 import { patchFor, setsOnly } from '../../../messaging/wire/model/changed-configs.js';
@@ -92,8 +98,8 @@ export class StageWrites {
     const due = this.#plan.writes.flatMap((planned, at) =>
       planned.stage > written && planned.stage <= stage ? [this.#commandAt(planned, at)] : [],
     );
-    // A router that joins a changed config must not run its old data, even briefly.
-    if (stage < this.#plan.stages.length) await this.#widen(this.#joinedConfigs(written));
+    // A router that joins a changed config must not run its old data, even briefly. Nor may it try new data under old rules.
+    if (stage < this.#plan.stages.length) await this.#widen(this.#joinedConfigs(written).union(this.#rulesConfigs()));
     // Each batch has one kind, because the check of a config needs its type in the model.
     let batch: EntityCommand[] = [];
     for (const command of due) {
@@ -250,6 +256,11 @@ export class StageWrites {
         configIdsOf(next).filter((id) => !held(router).includes(id)),
       ),
     );
+  }
+
+  #rulesConfigs(): ReadonlySet<string> {
+    const shared = this.#plan.writes.flatMap(({ id, shared }) => (shared && this.#deps.model.get('config', id)) || []);
+    return new Set(shared.flatMap((config) => (typeOfConfig(config) === rulesType ? config.id : [])));
   }
 
   /** Gives the new data of each shared config to its routers in the stages so far. */

@@ -164,6 +164,18 @@ test('apply and diff refuse rules that every site would reject, and need no site
   t.regex(outputText(preview), /app: \S+app\.conf is unchanged/);
 });
 
+test('a stage gives its routers the new rules before the data of their own configs', async (t) => {
+  const sites = await startRuledSites(t, shops.slice(0, 2));
+  await Promise.all(shops.slice(0, 2).map((id) => sites.start(id)));
+  for (const word of ['one', 'two']) {
+    const rules = { app: { ...app, health: `grep -q ${word} app.loaded` } };
+    const result = await sites.apply({ rules, configs: { app: word }, routers: { app: 'shop=shop-1' } });
+    t.is(result.code, 0, outputText(result));
+  }
+  t.regex(sites.agentOf('shop-1')?.logs() ?? '', /config app created.*config rules updated.*config app updated/s);
+  t.deepEqual(sites.takeLoads('shop-1'), ['app one', 'app two']);
+});
+
 for (const policy of [false, true])
   test(`rules are rolled out like any config, ${policy ? 'under a policy' : 'by the default stages'}`, async (t) => {
     const sites = await startRuledSites(t, shops);
