@@ -26,17 +26,12 @@ import {
   readRulesRecord,
   ruleSetOf,
   type SiteRules,
+  type Verified,
   withoutSigners,
   withRunning,
   writeRulesRecord,
 } from './rules-record.js';
 import type { AgentOptions, RuleSet, RunningRules } from './running-rules.js';
-
-/** Verified rules. Without an id, they are only the local ones. */
-export interface Verified {
-  readonly id?: string | undefined;
-  readonly set: RuleSet;
-}
 
 /** Lasts for a probation. If the rules fail, it lasts for as long as the model asks for them. */
 interface Watch {

@@ -10,12 +10,13 @@
 import { effectiveConfig } from '../../messaging/clients/router/config/effective-config.js';
 import type { RouterClient } from '../../messaging/clients/router/index.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { type ApplyRules, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { attributesWarning } from './attributes.js';
-import { DeliveredRules, type Verified } from './delivered-rules.js';
+import { DeliveredRules } from './delivered-rules.js';
 import { findNamespace } from './real-paths.js';
-import { idOfRules, readRulesRecord, ruleSetOf, runningIn, type SiteRules } from './rules-record.js';
+import { type SiteRules, startingRules, type Verified } from './rules-record.js';
 import { type AgentOptions, RunningRules } from './running-rules.js';
 
 export class Agent {
@@ -25,14 +26,11 @@ export class Agent {
 
   /** Starts with the delivered rules that ran last. If they no longer pass, the local ones run, and the guard reports why. */
   static async open(site: SiteRules, options: AgentOptions): Promise<Agent> {
-    const record = readRulesRecord(options.dataDirectory);
-    const signed = runningIn(record);
-    try {
-      const set = await ruleSetOf(site, signed, record);
-      return new Agent(site.local, options, site, { id: signed && idOfRules(signed), set });
-    } catch {
-      return new Agent(site.local, options, site);
-    }
+    const current = await startingRules(site, options.dataDirectory);
+    // A delivered rule may need a user that the machine has lost. That must not keep the agent from getting its correction.
+    return (
+      tryOr(() => new Agent(site.local, options, site, current), undefined) ?? new Agent(site.local, options, site)
+    );
   }
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */

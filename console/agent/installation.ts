@@ -3,24 +3,37 @@ import { join } from 'node:path';
 import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { configuredRouter } from '../auth/router-config.js';
 import type { AgentInstallation, AgentProgram } from '../deploy/agent-unit.js';
-import { hostConfigPaths, routerFolder } from '../deploy/layout.js';
+import { hostConfigPaths, routerFolder, signersFile } from '../deploy/layout.js';
 import { RuleCommands, succeeds } from './commands.js';
 import { targetOf } from './file-version.js';
 import { leftBehind } from './left-behind.js';
 import { checkFileRule, checkPaths } from './machine-check.js';
 import { findNamespace } from './real-paths.js';
 import { readRecord } from './record.js';
+import { startingRules } from './rules-record.js';
 
-/** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
-export async function describeInstallation(rules: ApplyRules): Promise<Omit<AgentInstallation, 'section'>> {
-  for (const [name, { files }] of Object.entries(rules)) for (const each of files) checkFileRule(name, each);
-  checkPaths(rules, [hostConfigPaths.router, routerFolder]);
+/**
+ * Covers the delivered rules that the agent runs, too. `problem` says why it would no longer run them.
+ * @throws QuorateError `invalid-config` if a local rule cannot work on this machine
+ */
+export async function describeInstallation(
+  local: ApplyRules,
+  signers: string | undefined,
+): Promise<Omit<AgentInstallation, 'section'> & { readonly problem?: string | undefined }> {
+  for (const [name, { files }] of Object.entries(local)) for (const each of files) checkFileRule(name, each);
+  const ownPaths = [hostConfigPaths.router, routerFolder, signersFile, signers ?? []].flat();
+  checkPaths(local, ownPaths);
+  const {
+    set: { rules },
+    problem,
+  } = await startingRules({ local, signers, ownPaths }, routerFolder);
   const { ruleFiles, ruleFolders } = claimsOf(rules);
   const left = await leftBehind(rules, routerFolder);
   return {
     files: ruleFiles.map(targetOf),
     folders: [...ruleFolders.map(targetOf), ...left.folders],
-    needsNamespace: Object.values(rules).some((rule) => checkPathsOf(rule) !== 'copies'),
+    problem,
+    needsNamespace: signers !== undefined || Object.values(rules).some((rule) => checkPathsOf(rule) !== 'copies'),
     checkProblems(user) {
       const names = rulesNeedingRealPaths(rules);
       const problem = names.length > 0 ? findNamespace(process.env, user).problem : undefined;

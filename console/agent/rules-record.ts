@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { replaceFile } from '../../messaging/files/atomic-file.js';
+import { reasonOf } from '../../messaging/files/text-file.js';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ApplyRules } from '../agent-rules/rule.js';
@@ -32,6 +33,12 @@ export interface SiteRules {
   readonly ownPaths: readonly string[];
 }
 
+/** Verified rules. Without an id, they are only the local ones. */
+export interface Verified {
+  readonly id?: string | undefined;
+  readonly set: RuleSet;
+}
+
 const acceptedMax = 16;
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'quorate-rules.json');
 
@@ -47,7 +54,7 @@ export const writeRulesRecord = (dataDirectory: string, record: RulesRecord): Pr
 export const idOfRules = ({ rules, signature }: SignedRules): string =>
   createHash('sha256').update(signature).update(rules).digest('hex');
 
-export const runningIn = ({ running }: RulesRecord): SignedRules | undefined =>
+const runningIn = ({ running }: RulesRecord): SignedRules | undefined =>
   running && { ...running, rules: Buffer.from(running.rules, 'base64') };
 
 export function withRunning(record: RulesRecord, signed: SignedRules | undefined, now: number): RulesRecord {
@@ -83,6 +90,19 @@ export async function ruleSetOf(
   refuseTooManyTypes(rules);
   checkPaths(rules, site.ownPaths);
   return { rules, delivered: Object.keys(delivered) };
+}
+
+/** The delivered rules that ran last. If they no longer pass, only the local ones run, and `problem` says why. */
+export async function startingRules(
+  site: SiteRules,
+  dataDirectory: string,
+): Promise<Verified & { readonly problem?: string }> {
+  const record = readRulesRecord(dataDirectory);
+  const signed = runningIn(record);
+  return ruleSetOf(site, signed, record).then(
+    (set) => ({ id: signed && idOfRules(signed), set }),
+    (error: unknown) => ({ set: { rules: site.local, delivered: [] }, problem: reasonOf(error) }),
+  );
 }
 
 export const withoutSigners = (): QuorateError =>

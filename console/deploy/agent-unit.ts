@@ -1,11 +1,13 @@
 /** The changes to the router's unit that an agent needs, because it writes other programs' files and runs commands. */
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { fail } from '../../messaging/rules/operations/finding.js';
+import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { spellingsIn, valueAt } from '../local/config-keys.js';
 import { parseYaml } from '../model-files/yaml/typed-yaml.js';
+import { configFolder, hostConfigPaths, unitFolder, units } from './layout.js';
+import { programFindings } from './programs.js';
 
 export interface AgentProgram {
   readonly name: string;
@@ -27,6 +29,16 @@ export interface AgentInstallation {
   readonly programs?: readonly AgentProgram[];
   /** A sentence for each file that the agent has written, and that these rules do not name. */
   readonly leftBehind?: readonly string[];
+  /** Present if the agent takes delivered rules. */
+  readonly signers?:
+    | {
+        readonly path: string;
+        /** What to write there; undefined keeps the present file. */
+        readonly text?: string | undefined;
+        /** Why the delivered rules that run now would no longer do so. */
+        readonly problem?: string | undefined;
+      }
+    | undefined;
   /** The value of `router.apply` to write into the config file; undefined keeps the present one. */
   readonly section: unknown;
 }
@@ -36,7 +48,19 @@ export function agentFolders({ files, folders = [] }: AgentInstallation): readon
   return [...new Set([...files.map((file) => dirname(file)), ...folders])];
 }
 
-export function agentFindings({ files, folders = [] }: AgentInstallation): readonly Finding[] {
+export function agentFindings(agent: AgentInstallation): readonly Finding[] {
+  return [...hiddenPathFindings(agent), ...signerFindings(agent)];
+}
+
+function signerFindings({ signers }: AgentInstallation): readonly Finding[] {
+  if (signers === undefined) return [];
+  const remedy =
+    'Only the local rules will run, and the other programs keep their files, until rules arrive that pass.';
+  const lost = signers.problem && warn('rules', `the delivered rules will stop: ${signers.problem}`, remedy);
+  return [...programFindings(['ssh-keygen']), ...(lost ? [lost] : [])];
+}
+
+function hiddenPathFindings({ files, folders = [] }: AgentInstallation): readonly Finding[] {
   return [...files, ...folders.map((folder) => `${folder}/`)]
     .filter((file) => /^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
     .map((file) =>
@@ -65,8 +89,7 @@ export function lostRules(present: string, next: string): string | undefined {
  */
 export function agentDropIn(agent: AgentInstallation | null): string {
   if (agent === null) return '# Written by `quorate deploy`. This router is not an agent.\n';
-  const writable = agentFolders(agent).map((folder) => JSON.stringify(`-${folder}`).replaceAll('%', '%%'));
-  return `# Written by \`quorate deploy\`, because the config file has \`router.apply\`.
+  return `# Written by \`quorate deploy\`, because the config file has \`router.${agent.signers ? 'ruleSigners' : 'apply'}\`.
 [Service]
 User=root
 Group=root
@@ -78,9 +101,26 @@ ProtectKernelTunables=no
 CapabilityBoundingSet=~
 RestrictAddressFamilies=
 SystemCallFilter=
-${agent.needsNamespace ? 'RestrictNamespaces=user mnt\n' : ''}ProtectSystem=full
-ReadWritePaths=${writable.join(' ')}
+${agent.needsNamespace ? 'RestrictNamespaces=user mnt\n' : ''}${accessLines(agent)}
 # Only the agent receives SIGTERM, so that it can still restore a file and reload.
 KillMode=mixed
 `;
+}
+
+/** Delivered rules may name any file below /etc, except those that decide what the agent runs. */
+function accessLines(agent: AgentInstallation): string {
+  const listed = (paths: readonly string[]): string =>
+    paths.map((path) => JSON.stringify(`-${path}`).replaceAll('%', '%%')).join(' ');
+  const writable = agentFolders(agent);
+  if (agent.signers === undefined) return `ProtectSystem=full\nReadWritePaths=${listed(writable)}`;
+  const own = [
+    // A local rule may keep a file of its own there.
+    ...(writable.includes(configFolder) ? [] : [configFolder]),
+    hostConfigPaths.router,
+    agent.signers.path,
+    ...['', '.d'].map((ending) => `${unitFolder}/${units.router}${ending}`),
+  ];
+  // A folder with a mount of its own could not be written after a package has created it again.
+  const others = writable.filter((folder) => !/^\/etc(\/|$)/.test(folder) || folder.startsWith(`${configFolder}/`));
+  return `ProtectSystem=yes\nReadWritePaths=${listed(others)}\nReadOnlyPaths=${listed(own)}`;
 }

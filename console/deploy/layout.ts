@@ -9,6 +9,8 @@ export const credsFile = `${keysFolder}/controller.creds`;
 export const natsFolder = `${configFolder}/nats`;
 /** The operator's own settings of nats-server, which no installation overwrites. */
 export const natsLocalFile = 'local.conf';
+/** The keys that may sign the rules of this machine's agent. */
+export const signersFile = `${configFolder}/rule-signers`;
 /** Records which bundle was installed. */
 export const recordFile = `${configFolder}/installed.json`;
 /** The checksums of the generated files that installations have written. `deploy/ssh/host.sh` reads it too. */

@@ -164,10 +164,11 @@ export function routerService(
 ): Service {
   const config = hostConfigPaths.router;
   const unit = unitOf(at.units.router, [nodeProgram(), program, 'router', '--config', config]);
+  const signers = agent?.signers?.text === undefined ? undefined : agent.signers;
   const content = (present: string | null): string => {
     const base = earlier ?? present;
     const text = token === null ? (base ?? '') : routerConfig(token, at.routerFolder, config, base);
-    return withSettings(text, config, { nats, 'router.apply': agent?.section });
+    return withSettings(text, config, { nats, 'router.apply': agent?.section, 'router.ruleSigners': signers?.path });
   };
   const dropIn = {
     path: join(unit.folder.path, at.agentDropInName),
@@ -183,12 +184,13 @@ export function routerService(
   const ofRoot = <Path extends Ownership>(each: Path): Path => ({ ...each, reader: { uid: 0, gids: [0] } });
   return {
     unit: at.units.router,
-    inputs: [program],
-    writes: agent === null ? [] : agentFolders(agent),
+    inputs: [program, ...(agent?.signers && signers === undefined ? [agent.signers.path] : [])],
+    writes: agent === null || agent.signers ? [] : agentFolders(agent),
     user,
     home: at.dataFolder,
     folders: [{ ...configFolder, reader }, ofRoot(unit.folder), ...missing.map((path) => ({ path, mode: 0o755 }))],
     files: [
+      ...(signers ? [{ path: signers.path, mode: 0o644, reader, content: () => signers.text ?? '' }] : []),
       { path: config, mode: 0o644, reader, content, lossIn: earlier === undefined ? lostRules : undefined },
       ...[...unit.files, ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : [])].map(ofRoot),
     ],

@@ -1,13 +1,15 @@
 /** The settings of a router: `router.apply`, which makes it an agent, and its enrolment token. */
 
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { readGiven } from '../../../messaging/files/given-file.js';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { rulesSchema } from '../../agent-rules/rule-schema.js';
 import type { EnrolmentToken } from '../../auth/token.js';
 import type { AgentInstallation } from '../../deploy/agent-unit.js';
-import { hostConfigPaths } from '../../deploy/layout.js';
+import { hostConfigPaths, signersFile as installedSigners } from '../../deploy/layout.js';
+import type { ConfigFile } from '../../model-files/yaml/config-file.js';
 import { anyText } from '../../presentation/value-schemas.js';
 import { usageError } from '../../terminal/context.js';
 import { fileSetting, setting } from '../config/common.js';
@@ -27,25 +29,52 @@ export const signersSetting = fileSetting({
 });
 
 /**
- * Takes the rules from the given file, or else from the installed config file. Returns null for a plain router.
+ * Takes the rules and the signers from the given files, or else from the installed config file. Returns null for a plain router.
  * @throws QuorateError `invalid-config`
  */
-export async function agentToInstall(given: string | undefined): Promise<AgentInstallation | null> {
-  if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
-  const path = given ?? hostConfigPaths.router;
+export async function agentToInstall({
+  agentFile,
+  signersFile,
+}: Readonly<Partial<Record<'agentFile' | 'signersFile', string | undefined>>>): Promise<AgentInstallation | null> {
+  const installed = existsSync(hostConfigPaths.router) ? loadConfigFile(hostConfigPaths.router, null) : null;
+  const file = agentFile === undefined ? installed : readAgentFile(agentFile);
+  const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
+  const { named } = resolveSettings({ named: signersSetting }, { flags: {}, env: {}, file: installed });
+  // The service runs in the root directory.
+  const signers = signersFile ?? (named && resolve('/', named));
+  if (rules === undefined && signers === undefined) return null;
+  const [{ refuseRelativePaths }, { readSigners }, { describeInstallation }] = await Promise.all([
+    import('../../agent-rules/rules-config.js'),
+    import('../../agent-rules/signers-file.js'),
+    import('../../agent/installation.js'),
+  ]);
+  if (file && rules) refuseRelativePaths(file, rules);
+  const text = signers && readSigners(signers);
+  const { problem, ...described } = await describeInstallation(rules ?? {}, signers);
+  const kept = signersFile === undefined ? signers && { path: signers } : { path: installedSigners, text };
+  return {
+    ...described,
+    signers: kept ? { ...kept, problem } : undefined,
+    section: agentFile && file?.get('router.apply'),
+  };
+}
+
+function readAgentFile(path: string): ConfigFile {
   readTextFile(path, { remedy: 'Correct the path given with --agent.' });
   const file = loadConfigFile(path, null);
-  const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
-  if (rules === undefined && given === undefined) return null;
-  if (rules === undefined)
+  if (file.get('router.apply') === undefined)
     throw new QuorateError('invalid-config', `${path} has no section \`router.apply\``, {
       remedy: 'docs/guides/agent.md describes that section.',
     });
-  const section = file.get('router.apply');
-  const { refuseRelativePaths } = await import('../../agent-rules/rules-config.js');
-  refuseRelativePaths(file, rules);
-  const { describeInstallation } = await import('../../agent/installation.js');
-  return { ...(await describeInstallation(rules)), section: given === undefined ? undefined : section };
+  if (file.get('router.ruleSigners') !== undefined && resolve(path) !== hostConfigPaths.router)
+    throw new QuorateError(
+      'invalid-config',
+      `${file.where('router.ruleSigners')}: --agent installs only \`router.apply\``,
+      {
+        remedy: 'Remove `ruleSigners` from the file, and give the signers with --rule-signers.',
+      },
+    );
+  return file;
 }
 
 export const tokenSettings = {

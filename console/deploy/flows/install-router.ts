@@ -64,7 +64,9 @@ export async function installRouter({ out, env, signal }: CommandContext, given:
   for (const sentence of agent?.leftBehind ?? []) out.warn(sentence);
   for (const sentence of proxy.notes) out.note(sentence);
   if (agent === null)
-    out.note('This router has no rule, so it will configure no program. --agent FILE installs rules.');
+    out.note(
+      'This router has no rule, so it will configure no program. --agent FILE installs rules, and --rule-signers FILE accepts delivered ones.',
+    );
   report.apply(userChanges({ user: routerUser(agent), home: at.dataFolder }));
   if (token !== null) {
     if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now(), proxy.variables));

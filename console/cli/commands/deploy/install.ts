@@ -109,12 +109,17 @@ export const deployUninstallCommand = defineCommand({
 export const deployRouterCommand = defineCommand({
   path: ['deploy', 'router'],
   summary: 'Enrol this machine as a router, and run the reference router as a service',
-  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files. If a program that was healthy fails under the rules of --agent, the earlier rules are put back, and the command fails.\nFor a router with wss:// or ws:// addresses, it stores HTTPS_PROXY, HTTP_PROXY and NO_PROXY in a private file. A variable that is not set keeps its stored value, and an empty one removes it.`,
+  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\` or \`router.ruleSigners\`, the router is an agent. Its service then runs as root, and may write to the folders of its files; with signers, to most of /etc. If a program that was healthy fails under the rules of --agent, the earlier rules are put back, and the command fails.\nFor a router with wss:// or ws:// addresses, it stores HTTPS_PROXY, HTTP_PROXY and NO_PROXY in a private file. A variable that is not set keeps its stored value, and an empty one removes it.`,
   settings: {
     ...tokenSettings,
     agentFile: fileSetting({
       flag: 'agent',
       describe: 'Install an agent, with the section `router.apply` of this YAML file',
+    }),
+    signersFile: fileSetting({
+      flag: 'rule-signers',
+      describe:
+        "Install an agent that runs delivered rules if a key of this file has signed them, in the format of OpenSSH's allowed signers",
     }),
     servers: setting({
       ...reachSetting,
@@ -128,6 +133,7 @@ export const deployRouterCommand = defineCommand({
   examples: {
     'On the router, as root': 'quorate deploy router --token TOKEN',
     'An agent that configures another program': 'quorate deploy router --token TOKEN --agent agent.yaml',
+    'An agent whose rules come from git': 'quorate deploy router --token TOKEN --rule-signers allowed_signers',
     'Behind a proxy': 'HTTPS_PROXY=http://proxy.example.com:3128 quorate deploy router --token TOKEN',
     'After an upgrade of the package': 'quorate deploy router',
   },
@@ -135,13 +141,13 @@ export const deployRouterCommand = defineCommand({
     const installed =
       (given.token ?? given.tokenFrom) === undefined ? configuredRouter(hostConfigPaths.router).id : undefined;
     const issued = installed === undefined ? await givenToken(given) : null;
-    const readAgent = () => agentToInstall(given.agentFile);
+    const readAgent = () => agentToInstall(given);
     await (await import('../../../deploy/flows/install-router.js')).installRouter(context, {
       ...given,
       installed,
       issued,
       readAgent,
-      readInstalled: () => agentToInstall(undefined),
+      readInstalled: () => agentToInstall({}),
     });
   },
 });
