@@ -32,6 +32,7 @@ export const suites = {
       'age',
       'age-keygen',
       'dnsmasq',
+      'rsyslogd',
       'tinyproxy',
       'prometheus-node-exporter',
       'promtool',

@@ -196,6 +196,17 @@ export const tools = [
     remedies: ['Debian, Ubuntu: apt-get install dnsmasq-base'],
   },
   {
+    name: 'rsyslogd',
+    versionArguments: ['-v'],
+    versionPattern: /rsyslogd\s+(\d+)\.(\d+)/,
+    versionMin: [8, 0],
+    package: { name: 'rsyslog', dependencies: /^lib(estr|fastjson|lognorm)/ },
+    file: 'usr/sbin/rsyslogd',
+    onRequest: true,
+    without: 'the test that runs a whole site is skipped',
+    remedies: ['Debian, Ubuntu: apt-get install rsyslog'],
+  },
+  {
     name: 'prometheus-node-exporter',
     versionArguments: ['--version'],
     versionPattern: /version (\d+)\.(\d+)/,

@@ -17,6 +17,7 @@ export type ToolName =
   | 'haproxy'
   | 'tinyproxy'
   | 'dnsmasq'
+  | 'rsyslogd'
   | 'prometheus-node-exporter'
   | 'age'
   | 'age-keygen'

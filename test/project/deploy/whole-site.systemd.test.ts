@@ -1,19 +1,26 @@
 /**
- * Follows docs/guides/whole-site.md on three shops, where a real systemd runs nginx, dnsmasq, an exporter and the agent. After
+ * Follows docs/guides/whole-site.md on three shops, where a real systemd runs nginx, dnsmasq, an exporter, rsyslog and the agent. After
  * the first day, the test logs in only to look, and to cause harm. Only the bake time differs from the guide.
  */
+import assert from 'node:assert';
 import test, { type ExecutionContext } from 'ava';
 import { findTool } from '../../support/checkout.js';
 import { scenario } from '../../support/shared-setup.js';
+import { hasKeygen } from '../../support/signers.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
-import { blocksOf } from '../hosts/manual.js';
+import { blocksOf, textBlockOf } from '../hosts/manual.js';
 import { installTool } from '../hosts/programs.js';
 
 const exporter = 'prometheus-node-exporter';
-const hasTools = (['nginx', 'jq', 'age', 'age-keygen', 'dnsmasq', exporter] as const).every(findTool);
-const refused = machinesRefused('systemd') ?? (hasTools ? null : 'needs nginx, jq, age, dnsmasq and the exporter');
+const hasTools =
+  (['nginx', 'jq', 'age', 'age-keygen', 'dnsmasq', 'rsyslogd', exporter] as const).every(findTool) && hasKeygen;
+const refused =
+  machinesRefused('systemd') ??
+  (hasTools ? null : 'needs nginx, jq, age, ssh-keygen, dnsmasq, rsyslog and the exporter');
 const step = scenario(refused === null ? test.serial : (title, run) => test.serial.skip(`${title} (${refused})`, run));
+const shippedRules = '/usr/local/lib/node_modules/quorate/deploy/sites/agent.yaml';
+const moved = '--web.listen-address=:9101';
 const timeoutMs = 900_000;
 let machines: Machines | undefined;
 let operator: Machine;
@@ -26,52 +33,100 @@ const onShops = (line: string): Promise<string[]> =>
   Promise.all(shops.map(async (shop) => (await shop.run(line)).stdout.trim()));
 const argumentsOfExporters = (): Promise<string[]> => onShops(`pgrep -af '^[^ ]*/${exporter}' | cut -s -d ' ' -f 3-`);
 
+function scriptOf(heading: string, page = 'whole-site.md'): string {
+  const lines = blocksOf(page).find((each) => each.heading === heading)?.lines ?? [];
+  return inFleet(`{ ${lines.map(({ command }) => command).join('\n')}; } 2>&1`);
+}
+
 /** Returns the output of the pipeline. */
 async function follow(t: ExecutionContext, heading: string, { isStaged = true } = {}): Promise<string> {
   t.timeout(timeoutMs);
-  const lines = blocksOf('whole-site.md').find((each) => each.heading === heading)?.lines ?? [];
-  const output = await operator.succeed(inFleet(`{ ${lines.map(({ command }) => command).join('\n')}; } 2>&1`));
+  const output = await operator.succeed(scriptOf(heading));
   if (isStaged) t.regex(output, /stage 1 of \d: shop-\d/);
   return output;
 }
 
-test.after.always(() => machines?.end());
-
-step('on the first day, all rules are installed, and a shop without dnsmasq is healthy', async (t) => {
-  t.timeout(timeoutMs);
-  machines = await Machines.create();
-  operator = await machines.at('10.0.0.1');
-  installTool(operator, 'age', '/usr/bin');
-  await operator.succeed(`set -e
-    cp -r /usr/local/lib/node_modules/quorate/deploy/sites .; mkdir sites/recipients
-    quorate deploy plan --cluster production --hosts 10.0.0.1
-    quorate deploy install quorate-auth/bundles/ctrl1.bundle
-    cp quorate.yaml sites 2>/dev/null || true`);
-  await eventually(() => operator.succeed(inFleet('./pipeline && ./enrol-sites')), {
-    what: 'a cluster',
-    timeoutMs: 60_000,
-  });
-  for (const number of [1, 2, 3]) {
-    const shop = await machines.at(`10.0.0.1${number}`);
-    shops.push(shop);
-    for (const name of ['jq', 'age', 'age-keygen', exporter] as const) installTool(shop, name, '/usr/bin');
-    for (const name of number === 3 ? (['nginx'] as const) : (['nginx', 'dnsmasq'] as const))
-      installTool(shop, name, '/usr/sbin');
-    const token = await operator.succeed(`cat sites/tokens/shop-${number}`);
-    const recipient = await shop.succeed(`set -e; {
+/** The third shop has no dnsmasq, and no signers. */
+async function openShop(number: number): Promise<void> {
+  const signers = await operator.succeed('cat sites/allowed_signers');
+  const shop = await machines?.at(`10.0.0.1${number}`);
+  assert(shop);
+  shops.push(shop);
+  for (const name of ['jq', 'age', 'age-keygen', exporter] as const) installTool(shop, name, '/usr/bin');
+  for (const name of number === 3 ? (['nginx'] as const) : (['nginx', 'dnsmasq'] as const))
+    installTool(shop, name, '/usr/sbin');
+  installTool(shop, 'rsyslogd', '/usr/sbin');
+  await shop.succeed(`set -e; mkdir -p /etc/rsyslog.d
+      for modules in /opt/rsyslogd/usr/lib/*/rsyslog; do [ ! -d $modules ] || ln -sfT $modules \${modules#/opt/rsyslogd}; done
+      printf '%s\\n' 'module(load="imuxsock" SysSock.Use="off")' 'input(type="imuxsock" Socket="/run/tills")' '$IncludeConfig /etc/rsyslog.d/*.conf' '*.emerg /dev/null' >/etc/rsyslog.conf
+      ${unit('rsyslog', 'ExecStart=/usr/sbin/rsyslogd -n -iNONE')}`);
+  const token = await operator.succeed(`cat sites/tokens/shop-${number}`);
+  const recipient = await shop.succeed(`set -e; {
       rm -rf /etc/nginx; mkdir -p /etc/nginx /var/lib/nginx /var/log/nginx /etc/dnsmasq.d
       echo 'pid /run/nginx.pid; events {} http { server { listen 8080; } }' >/etc/nginx/nginx.conf
       echo 'ARGS=""' >/etc/default/${exporter}
       ${unit('nginx', 'Type=forking\\nPIDFile=/run/nginx.pid\\nExecStart=/usr/sbin/nginx\\nExecReload=/usr/sbin/nginx -s reload')}
-      ${unit(exporter, `Restart=on-failure\\nEnvironmentFile=/etc/default/${exporter}\\nExecStart=/usr/bin/${exporter} $ARGS`)}
+      ${unit(exporter, `Restart=on-failure\\nEnvironmentFile=/etc/default/${exporter}\\nExecStart=/usr/bin/${exporter} ${number > 3 ? moved : ''} $ARGS`)}
       ${number === 3 ? 'rmdir /etc/dnsmasq.d' : unit('dnsmasq', 'Type=forking\\nExecStart=/usr/sbin/dnsmasq --no-resolv -7 /etc/dnsmasq.d')}
-      quorate deploy router --token '${token}' --agent /usr/local/lib/node_modules/quorate/deploy/sites/agent.yaml
+      echo '${signers}' >allowed_signers
+      quorate deploy router --token '${token}' ${number === 3 ? `--agent ${shippedRules}` : '--rule-signers allowed_signers'}
       age-keygen -o /etc/quorate/age.key; } >&2; age-keygen -y /etc/quorate/age.key`);
-    await operator.succeed(`echo ${recipient} >sites/recipients/shop-${number}`);
-  }
-  await operator.sees(inFleet('./is-everywhere'), /3 of 3 routers are current/);
-  t.notRegex(await operator.succeed(inFleet('quorate routers')), /unhealthy/);
-  await operator.succeed(inFleet('quorate rollout policy set --stages 1,100% --bake 2s --retry manual'));
+  await operator.succeed(`echo ${recipient} >sites/recipients/shop-${number}`);
+}
+
+test.after.always(() => machines?.end());
+
+step(
+  'on the first day, two shops get their signers, one has local rules, and a shop without dnsmasq is healthy',
+  async (t) => {
+    t.timeout(timeoutMs);
+    machines = await Machines.create();
+    operator = await machines.at('10.0.0.1');
+    installTool(operator, 'age', '/usr/bin');
+    await operator.succeed(`set -e
+    cp -r /usr/local/lib/node_modules/quorate/deploy/sites .; mkdir sites/recipients
+    quorate deploy plan --cluster production --hosts 10.0.0.1
+    quorate deploy install quorate-auth/bundles/ctrl1.bundle
+    cp quorate.yaml sites 2>/dev/null || true`);
+    await eventually(() => operator.succeed(inFleet('./pipeline && ./enrol-sites')), {
+      what: 'a cluster',
+      timeoutMs: 60_000,
+    });
+    await operator.succeed(`sed -i '1s/$/,Signers/; 2,3s/$/,yes/; 4s/$/,/' sites/sites.csv
+    mkdir -p ~/.ssh; rm -f ~/.ssh/id_ed25519; ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519`);
+    await operator.succeed(scriptOf('Sign the rules', 'many-sites.md'));
+    for (const number of [1, 2, 3]) await openShop(number);
+    await operator.sees(inFleet('./is-everywhere'), /3 of 3 routers are current/);
+    t.notRegex(await operator.succeed(inFleet('quorate routers')), /unhealthy/);
+    await operator.succeed(inFleet('quorate rollout policy set --stages 1,100% --bake 2s --retry manual'));
+  },
+);
+
+step('the last shop gets its signers, and its equal rules reload nothing', async (t) => {
+  t.timeout(timeoutMs);
+  t.regex(
+    await operator.succeed(inFleet('quorate routers')),
+    /The rule shop differs: delivered (\w+) on shop-1, shop-2; local \1 on shop-3/,
+  );
+  const workers = await onShops('pgrep nginx');
+  const bare = await shops[2]?.run("cut -d' ' -f2- allowed_signers >bare; quorate deploy router --rule-signers bare");
+  t.regex(bare?.stderr ?? '', /bare:1 is not a line of allowed signers/);
+  await shops[2]?.succeed('quorate deploy router --rule-signers allowed_signers');
+  await operator.succeed(inFleet("sed -i 's/,Signers$//; s/,yes$//; s/,$//' sites.csv; ./pipeline"));
+  t.notRegex(await operator.succeed(inFleet('quorate routers')), /differs|local/);
+  t.deepEqual(await onShops('pgrep nginx'), workers);
+  t.regex((await shops[2]?.succeed('quorate deploy router 2>&1')) ?? '', /Nothing needs to change/);
+
+  const inUnit = (line: string) =>
+    onShops(`nsenter -m -t $(systemctl show --value -p MainPID quorate-router) sh -c '${line}' && echo done`);
+  t.deepEqual(await inUnit('mkdir /etc/new && rmdir /etc/new'), ['done', 'done', 'done']);
+  for (const own of [
+    'quorate/router.yaml',
+    'quorate/rule-signers',
+    'quorate/new',
+    'systemd/system/quorate-router.service.d/new',
+  ])
+    t.deepEqual(await inUnit(`touch /etc/${own}`), ['', '', ''], own);
 });
 
 step('a file is added and removed', async (t) => {
@@ -153,6 +208,33 @@ for (const [harm, [edit, reason, before = 'true', after = 'true']] of Object.ent
     t.deepEqual(await onShops(files), good);
   });
 
+step('one commit adds rsyslog to all shops, with its rule', async (t) => {
+  const agents = await onShops('systemctl show --value -p MainPID quorate-router');
+  await operator.succeed(`cat >>sites/agent.yaml <<'END'\n${textBlockOf('whole-site.md', '    rsyslog.v1')}END`);
+  await follow(t, 'Add a program');
+  await onShops('logger -u /run/tills -p local0.info sold');
+  for (const shop of shops) await shop.sees('cat /var/log/tills.log', /sold/);
+  t.deepEqual(await onShops('systemctl show --value -p MainPID quorate-router'), agents);
+});
+
+step('a wrong health is corrected, and another one stops at the canary', async (t) => {
+  t.timeout(timeoutMs);
+  await onShops(`sed -i 's/$ARGS/${moved} &/' /etc/systemd/system/${exporter}.service
+    systemctl daemon-reload; systemctl restart ${exporter}`);
+  await operator.sees(inFleet('quorate routers'), /3 unhealthy/);
+  const exporters = await onShops(`pgrep -f '^[^ ]*/${exporter}'`);
+  await follow(t, 'Correct a rule');
+  t.notRegex(await operator.succeed(inFleet('quorate routers')), /unhealthy/);
+
+  await operator.succeed('rm -rf good; cp -a sites good');
+  const { code, stdout } = await operator.run(scriptOf('A wrong rule stops at the canary'));
+  t.is(code, 1);
+  t.regex(stdout.replaceAll(/\s+/g, ' '), /port 9110.*undone; 2 routers never had the change/);
+  await operator.succeed('rm -r sites; mv good sites');
+  await operator.sees(inFleet('./is-everywhere'), /3 of 3/);
+  t.deepEqual(await onShops(`pgrep -f '^[^ ]*/${exporter}'`), exporters);
+});
+
 step('the policy lets a config be taken from one shop, but not from more', async (t) => {
   const all = await operator.run(inFleet("sed -i 's/region!=south/shop=shop-9/' fleet/exporter.yaml; ./pipeline"));
   t.regex(all.stderr, /matches no router of these files, so shop-1, shop-2 would lose it/);
@@ -164,4 +246,14 @@ step('the policy lets a config be taken from one shop, but not from more', async
     timeoutMs: 60_000,
   });
   await shops[0]?.sees('ls /etc/dnsmasq.d | wc -l', /^0/);
+});
+
+step('a new shop whose template needs a certificate is not healthy, until the certificate arrives', async (t) => {
+  t.timeout(timeoutMs);
+  await operator.succeed(inFleet("echo 'shop-4,west,9 to 18' >>sites.csv; ./pipeline; ./enrol-sites shop-4"));
+  await openShop(4);
+  await operator.sees(inFleet('quorate routers'), /shop-4.*runs no config: template\.v2/);
+  await follow(t, 'Make or renew the certificates');
+  await shops[3]?.sees('curl -sk https://127.0.0.1:8443/', /shop-4 is open/);
+  await operator.sees(inFleet('./is-everywhere'), /4 of 4/);
 });

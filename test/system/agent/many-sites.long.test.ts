@@ -15,13 +15,15 @@ import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { blocksOf } from '../../project/hosts/manual.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
+import { hasKeygen } from '../../support/signers.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
 import { enrol } from '../security/operator-world.js';
 import { auth, startRegisterWorld } from '../security/register-world.js';
 import { hasNginx, localConf, startShop as startNginxShop } from './support/nginx-shop.js';
 
-const hasTools = hasNginx && ['python3', 'jq'].every((name) => spawnSync(name, ['--version']).status === 0);
+const hasTools =
+  hasNginx && hasKeygen && ['python3', 'jq'].every((name) => spawnSync(name, ['--version']).status === 0);
 const timeoutMs = 300_000;
 const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
 
@@ -48,6 +50,7 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   const run = (line: string) => {
     const env = {
       PATH: `${cwd}:${process.env['PATH']}`,
+      HOME: cwd,
       QUORATE_AUTH_DIR: store.directory,
       QUORATE_CLUSTER: 'demo',
       QUORATE_NATS: urls.join(),
@@ -84,6 +87,10 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
   await enrol((await auth(store, 'enrol router first --scope own')).stdout.trim());
   await followNext();
   t.regex(read('.gitignore'), /^tokens\/$/m);
+  await run('mkdir .ssh; ssh-keygen -q -t ed25519 -N "" -f .ssh/id_ed25519');
+  t.regex(await followNext(), /\+ config rules/);
+  // These shops need other paths than the rules have. whole-site.systemd.test.ts delivers them.
+  t.like(await run('rm agent.yaml.sig; ./pipeline --stages none'), { code: 0 });
   // Most tokens are issued in this process, which spares as many starts of Node.
   mkdirSync(at('tokens'));
   for (const id of ids.slice(3))
@@ -151,6 +158,9 @@ const ids = Array.from({ length: 300 }, (_, at) => `shop-${at + 1}`);
     make(`Name,Region,Opening hours,window\na,x,9," ${windows[0]}"\nb,x,9, \n`).stdout,
   );
   t.deepEqual(shops.filter(({ kind }) => kind === 'router').map(windowsOf), windows);
+  t.is(make('Name,Region,Opening hours,Signers\na,süd,9, No\n').stdout, stdout);
+  t.regex(make('Name,Region,Opening hours,Signers\na,süd,9,x\n').stderr, /^a has 'x' in the column 'Signers'/);
+  t.regex(make('Name,Region,Opening hours,Signers\na,süd,9,YES\n').stderr, /^The signed rules cannot be read/);
   t.regex(make('Name,Region,Opening hours\n').stderr, /^The file lists no site/);
   t.regex(make(clean, 'latin1').stderr, /^The file is not in UTF-8/);
   t.regex(make('Shop,Region\n').stderr, /^The first line needs one column 'Name'/);
