@@ -115,7 +115,9 @@ export class DeliveredRules {
     );
     const next = known ?? { id, set: await ruleSetOf(this.#site, signed, this.#record) };
     const isTrial = id !== undefined && reason !== 'revert' && call.key !== call.good;
-    let { trial } = this.#record;
+    let { trial, added = [] } = this.#record;
+    const isReturn = reason !== 'change';
+    const released = isReturn && trial?.id === this.#current.id ? added : [];
     if (isTrial && next !== this.#current) {
       const changed = ruleChanges(this.#running.rules, next.set.rules).starting.flatMap(({ rule }) => typesOf(rule));
       const isStaged = programs.stateOf(rulesType)?.isStaged === true;
@@ -125,14 +127,13 @@ export class DeliveredRules {
           ? null
           : effectiveData(router.model, router.id, rule.types);
       await this.#running.test(next.set.rules, dataOf, { blocks: this.#blocks, signal });
-      trial = begun;
+      [trial, added] = [begun, await this.#running.addedBy(next.set.rules)];
     }
-    await this.#save({ ...withRunning(this.#record, signed, Date.now()), trial });
+    await this.#save({ ...withRunning(this.#record, signed, Date.now()), trial, added });
     const hasSameData = (type: string): boolean => this.#hasSameData(type, programs);
     let reloadFailure: string | undefined;
     if (next !== this.#current) {
-      const isReturn = reason !== 'change';
-      reloadFailure = await this.#running.exchange(next.set, { programs, signal, isReturn, hasSameData });
+      reloadFailure = await this.#running.exchange(next.set, { programs, signal, isReturn, released, hasSameData });
       [this.#earlier, this.#current] = [this.#current, next];
       this.#options.log('info', `loaded the rules: ${describe(next.set)}`, { type: rulesType });
     }

@@ -6,6 +6,8 @@ import { isBelow } from './folder.js';
 export interface RuleChanges {
   /** The rules that are new or changed, each with the present rule whose program it takes over. */
   readonly starting: readonly { readonly name: string; readonly rule: ApplyRule; readonly former?: string }[];
+  /** The new rules that take over nothing of a present one. */
+  readonly added: readonly string[];
   /** The present rules whose name, types or files go to another rule. */
   readonly replaced: readonly string[];
   /** The present rules whose program no rule has any more. */
@@ -38,5 +40,8 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
       ? 'replaced'
       : 'leaving',
   );
-  return { starting, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
+  const added = starting.flatMap(({ name, rule, former }) =>
+    former === undefined && !ending.some(([, each]) => shareFile(each, rule)) ? name : [],
+  );
+  return { starting, added, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
 }

@@ -21,6 +21,8 @@ const recordSchema = z.object({
   /** When the site has accepted each of its last rules, oldest first. */
   accepted: z.array(z.object({ id: z.string(), at: z.number() })),
   trial: rulesTrialSchema.optional(),
+  /** The rules that have written their first files in that trial. */
+  added: z.array(z.string()).readonly().optional(),
 });
 export type RulesRecord = Readonly<z.infer<typeof recordSchema>>;
 

@@ -18,7 +18,7 @@ import { testRule } from './dry-run.js';
 import { tidyFormerRules } from './former-rules.js';
 import { handlerFor } from './handler.js';
 import { ManagedFiles } from './managed-files.js';
-import { mapValues } from './record.js';
+import { mapValues, readRecord } from './record.js';
 import { ruleChanges } from './rule-changes.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
@@ -36,6 +36,8 @@ interface Exchange {
   readonly signal: AbortSignal;
   /** Set if the agent goes back from rules that have failed. */
   readonly isReturn: boolean;
+  /** For a return: the rules that give their files back, because they have come with the failed ones. */
+  readonly released: readonly string[];
   /** For a return: whether the program of this type still has the data with which the last exchange has left it. */
   readonly hasSameData: (type: string) => boolean;
 }
@@ -45,8 +47,6 @@ interface WayBack {
   readonly rules: ApplyRules;
   /** By the name of the earlier rule. */
   readonly checkpoints: ReadonlyMap<string, Checkpoint | undefined>;
-  /** The rules that have begun without any file. */
-  readonly added: readonly string[];
 }
 
 const firstType = (rule: ApplyRule): string => typesOf(rule)[0] ?? '';
@@ -100,6 +100,13 @@ export class RunningRules {
     for (const files of [...this.#managed.values(), ...this.#retired]) await files.idle();
   }
 
+  /** The rules among these that would write their first files. */
+  async addedBy(next: ApplyRules): Promise<readonly string[]> {
+    const { added } = ruleChanges(this.rules, next);
+    const records = await Promise.all(added.map((name) => readRecord(this.#contextOf(name).folder, [])));
+    return added.filter((_name, at) => records[at]?.loaded === null);
+  }
+
   /**
    * Renders and checks the data of each changed rule, and changes nothing.
    * @param dataOf null if a rule has no data to be tested with
@@ -127,7 +134,8 @@ export class RunningRules {
    * Resolves when the programs of all new and changed rules have taken their data, or have refused it. Returns the failure of a
    * reload that only its changed command has made necessary.
    */
-  async exchange(next: RuleSet, { programs, signal, isReturn, hasSameData }: Exchange): Promise<string | undefined> {
+  async exchange(next: RuleSet, exchange: Exchange): Promise<string | undefined> {
+    const { programs, signal, isReturn } = exchange;
     const [present, ended] = [this.rules, new Map(this.#managed)];
     const changes = ruleChanges(present, next.rules);
     const starting = changes.starting.map((each) => ({ ...each, files: this.#manage(each.name, each.rule) }));
@@ -135,32 +143,32 @@ export class RunningRules {
       isReturn && this.#wayBack && ruleChanges(this.#wayBack.rules, next.rules).starting.length === 0
         ? this.#wayBack
         : undefined;
+    const configured = (rules: ApplyRules) =>
+      Object.entries(rules).filter(([, rule]) => programs.stateOf(firstType(rule))?.hasConfig);
+    const returning = new Map(
+      configured(next.rules).map(([name, rule]) => [
+        name,
+        exchange.hasSameData(firstType(rule)) ? wayBack?.checkpoints.get(name) : undefined,
+      ]),
+    );
     const checkpoints = new Map(
-      Object.entries(present).map(([name, rule]) => [name, programs.stateOf(firstType(rule))?.checkpoint]),
+      configured(present).map(([name, rule]) => [name, programs.stateOf(firstType(rule))?.checkpoint]),
     );
     const reloading = starting.filter(({ rule, former }) => {
       const files = ended.get(former ?? '');
       // After a restart, nobody knows whether the failed command has run.
       return files !== undefined && files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded);
     });
-    await this.#end(changes, next.rules, wayBack?.added ?? [], { programs, signal });
+    await this.#end(changes, next.rules, exchange);
 
     this.#claim(next.rules);
     for (const { name, files } of starting) this.#managed.set(name, files);
     this.#noteSources(next);
     await tidyFormerRules(next.rules, this.#options, (name) => this.#contextOf(name));
-    const added: string[] = [];
-    for (const { name, files, former } of starting)
-      if (former === undefined && (await files.runningKey()) === undefined) added.push(name);
-    this.#wayBack = isReturn ? undefined : { rules: present, checkpoints, added };
+    this.#wayBack = isReturn ? undefined : { rules: present, checkpoints };
     if (isReturn) for (const { files } of reloading) await files.oweReload();
     signal.throwIfAborted();
-    for (const { name, rule, files } of starting)
-      programs.start(
-        rule.types,
-        handlerFor(files),
-        hasSameData(firstType(rule)) ? wayBack?.checkpoints.get(name) : undefined,
-      );
+    for (const { name, rule, files } of starting) programs.start(rule.types, handlerFor(files), returning.get(name));
     await programs.settle(
       starting.map(({ rule }) => firstType(rule)),
       signal,
@@ -179,22 +187,22 @@ export class RunningRules {
   /**
    * A rule whose config is gone follows that first. One that leaves may still do so for the time of a probation, because the
    * writes of one change arrive one by one.
-   * @param released the rules that give their files back, because the agent goes back to before they came
    */
   async #end(
     { replaced, leaving }: ReturnType<typeof ruleChanges>,
     next: ApplyRules,
-    released: readonly string[],
-    { programs, signal }: Pick<Exchange, 'programs' | 'signal'>,
+    { programs, signal, released }: Exchange,
   ): Promise<void> {
     const named = (names: readonly string[]) => names.flatMap((name) => this.#managed.get(name) ?? []);
-    const [undone, staying] = [named(released), named(leaving.filter((name) => !released.includes(name)))];
-    const present = [...this.#retired, ...named([...replaced, ...leaving])];
-    for (const { rule } of present) programs.retire(firstType(rule), this.probationMs);
-    await programs.settle(
-      present.map(({ rule }) => firstType(rule)),
-      signal,
+    const { undone = [], staying = [] } = Object.groupBy(named(leaving), ({ reportedRule }) =>
+      released.includes(reportedRule.name) ? 'undone' : 'staying',
     );
+    const present = [...this.#retired, ...named([...replaced, ...leaving])];
+    const retiring = present
+      .filter((each) => staying.includes(each) || programs.stateOf(firstType(each.rule))?.hasConfig === false)
+      .map(({ rule }) => firstType(rule));
+    for (const type of retiring) programs.retire(type, this.probationMs);
+    await programs.settle(retiring, signal);
     for (const files of present.filter((each) => !staying.includes(each))) {
       const isContinued = Object.values(next).some(({ types }) => isDeepStrictEqual(types, files.rule.types));
       if (undone.includes(files))

@@ -264,6 +264,22 @@ test('a new site whose program needs the file of another is not healthy, and sta
   t.deepEqual(sites.takeLoads('shop'), ['certificate valid', 'app one']);
 });
 
+test('a return after a restart takes the files of a new rule back, and brings no removed config back', async (t) => {
+  const fragile = { ...app, health: 'test ! -e log.conf || test ! -e later' };
+  const shop = await startShop(t, { rules: { app: fragile, dns }, configs });
+  for (const restarts of [false, true]) {
+    rmSync(shop.at('shop', 'later'), { force: true });
+    await shop.passes({ rules: { app: fragile, dns }, configs });
+    await shop.passes({ rules: { app: fragile, log: ruleOf('log') }, configs: { app: 'one', log: 'three' } });
+    await shop.until('the removal', () => shop.file('dns.loaded') === 'none\n');
+    if (restarts) await shop.start('shop');
+    shop.loads();
+    writeFileSync(shop.at('shop', 'later'), '');
+    await shop.until('the return', async () => (await shop.viewOf('shop'))?.applied?.rejected[0]?.reverted);
+    t.deepEqual([shop.loads(), shop.file('log.conf')], [['log none'], undefined]);
+  }
+});
+
 test('an agent that is killed by its new rules comes back with the earlier ones', async (t) => {
   const shop = await startShop(t);
   const killing = { ...dns, ...rendering('fatal'), reload: `${dns.reload}; ! grep -q fatal dns.conf || kill -9 $PPID` };

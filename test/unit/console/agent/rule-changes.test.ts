@@ -10,7 +10,7 @@ for (const [title, present, next, starting, replaced, leaving] of [
   ['nothing differs', { web, dns }, { dns, web }, [], [], []],
   ['a default is written out', { web }, { web: { ...web, timeout: '15s' } }, [], [], []],
   ['a setting differs', { web, dns }, { web: { ...web, timeout: '1m' }, dns }, ['web after web'], ['web'], []],
-  ['one comes and one leaves', { web }, { dns }, ['dns'], [], ['web']],
+  ['one comes and one leaves', { web }, { dns }, ['new dns'], [], ['web']],
   ['a rule has another name', { web }, { site: { ...web, types: ['web'] } }, ['site after web'], ['web'], []],
   ['another type takes its file', { web }, { 'web.v2': web }, ['web.v2'], ['web'], []],
   ['a folder takes its file', { one: rule('web/one.conf') }, { web: folder }, ['web'], ['one'], []],
@@ -22,10 +22,12 @@ for (const [title, present, next, starting, replaced, leaving] of [
     ['web'],
     [],
   ],
-  ['a name is one of every object', { web }, { web, constructor: dns }, ['constructor'], [], []],
+  ['a name is one of every object', { web }, { web, constructor: dns }, ['new constructor'], [], []],
 ] as const)
   test(`the rules that start and end if ${title}`, (t) => {
     const changes = ruleChanges(rulesSchema.parse(present), rulesSchema.parse(next));
-    const started = changes.starting.map(({ name, former }) => (former ? `${name} after ${former}` : name));
+    const started = changes.starting.map(({ name, former }) =>
+      former ? `${name} after ${former}` : changes.added.includes(name) ? `new ${name}` : name,
+    );
     t.deepEqual([started, changes.replaced, changes.leaving], [starting, replaced, leaving]);
   });
