@@ -68,7 +68,7 @@ export class DeliveredRules {
   handlerOn(router: Pick<RouterClient, 'id' | 'model'>): RenderingHandler {
     const [running, hasSigners] = [this.#running, this.#site.signers !== undefined];
     let programs: Programs;
-    const testing = () => this.#testing(programs);
+    const changed = () => this.#changedTypes();
     return {
       applyTimeoutMs,
       apply: (data, call) => this.#apply(data, call, programs, router),
@@ -83,7 +83,7 @@ export class DeliveredRules {
           if (keys.length === 0 && this.#watch?.trial.id === this.#current.id) this.#watch = undefined;
         },
         get unchanged() {
-          return testing().length > 0 ? [] : [rulesType];
+          return changed().some((type) => programs.stateOf(type)?.hasConfig) ? [] : [rulesType];
         },
         supervisor: {
           supervise: (given) => {
@@ -92,8 +92,8 @@ export class DeliveredRules {
           get probationMs() {
             return running.probationMs;
           },
-          get testing() {
-            return hasSigners ? testing() : undefined;
+          get changed() {
+            return hasSigners ? changed() : undefined;
           },
         },
       },
@@ -162,11 +162,9 @@ export class DeliveredRules {
     });
   }
 
-  #testing(programs: Programs): readonly string[] {
+  #changedTypes(): readonly string[] {
     const { trial } = this.#record;
-    if (trial === undefined || trial.id !== this.#current.id) return [];
-    const configured = this.#watched(programs).flatMap(({ types, hasConfig }) => (hasConfig ? types : []));
-    return configured.filter((type) => trial.changed.includes(type));
+    return trial !== undefined && trial.id === this.#current.id ? trial.changed : [];
   }
 
   /** A full disk must not prevent the return to earlier rules. The guard has its own copy of them. */

@@ -46,9 +46,10 @@ export function checkPaths(rules: ApplyRules, own: readonly string[]): void {
   };
   for (const [rule, { files }] of Object.entries(rules))
     for (const { path } of files) {
-      const mine = own.find((each) => overlap(path, resolve(each)));
+      const real = realPathOf(path);
+      const mine = own.find((each) => real === realPathOf(resolve(each)) || isBelow(realPathOf(resolve(each)), real));
       if (mine === undefined) continue;
-      const problem = mine === path ? 'belongs' : `overlaps ${mine}, which belongs`;
+      const problem = mine === path ? 'belongs' : `leads to ${mine}, which belongs`;
       throw invalidKey(rule, 'file', `${path} ${problem} to the agent itself`, 'Name a file of the program.');
     }
   for (const { rule, path, owner } of folders) {

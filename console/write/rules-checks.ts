@@ -45,7 +45,7 @@ export async function sitesWithoutSigners({ state: { client }, intent, change, d
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];
   const lacking = (await allRouters(client)).filter(
-    (view) => configs.has(view.id) && view.applied !== undefined && reportOf(view)?.testingRules === undefined,
+    (view) => configs.has(view.id) && view.applied !== undefined && reportOf(view)?.changedByRules === undefined,
   );
   if (lacking.length === 0) return [];
   const names = namesText(

@@ -58,7 +58,7 @@ export function withDeliveredRules(routers: readonly RouterView[], change: Model
   const configs = newRulesIn(change);
   return routers.map((view) => {
     const config = configs.get(view.id);
-    return config && view.applied && reportOf(view)?.testingRules
+    return config && view.applied && reportOf(view)?.changedByRules
       ? { ...view, applied: withExpectedRules(view.applied, rulesOf(config)) }
       : view;
   });
@@ -71,7 +71,7 @@ export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]
   const has = configsIn(change.after);
   return routers.flatMap((view) => {
     const [config, report] = [configs.get(view.id), reportOf(view)];
-    if (config === undefined || report?.testingRules === undefined) return [];
+    if (config === undefined || report?.changedByRules === undefined) return [];
     return rulesOf(config).flatMap(({ name, hash, types, hasCheck }): Trial[] => {
       const own = types.flatMap((type) => has(view.id, type) ?? []);
       if (own[0] === undefined || report.rules?.some((each) => each.name === name && each.hash === hash)) return [];

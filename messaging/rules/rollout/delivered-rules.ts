@@ -10,13 +10,27 @@ export function expectingRules(
   report: AppliedReport | undefined,
   changed: readonly string[],
 ): AppliedReport | undefined {
-  if (report?.testingRules === undefined || !changed.includes(rulesType)) return report;
+  if (report?.changedByRules === undefined || !changed.includes(rulesType)) return report;
   const expected = changed.map((type) => ({ types: [type], hasCheck: true }));
   return readReport(withExpectedRules(wireFormOf(report), expected));
 }
 
-/** The programs on which a config of this type takes effect. For rules, those are also the programs whose rule has changed. */
-export function programsReachedBy(report: AppliedReport | undefined, type: string): readonly ProgramReport[] {
-  const types = [type, ...(type === rulesType ? (report?.testingRules ?? []) : [])];
-  return report?.programs.filter((program) => program.types.some((each) => types.includes(each))) ?? [];
+/** The programs that run a config under a rule which the last delivery has added or changed. Only they test the rules. */
+export function programsTestingRules(report: AppliedReport | undefined): readonly ProgramReport[] {
+  const changed = report?.changedByRules ?? [];
+  return report?.programs.filter(({ types, isIdle }) => !isIdle && types.some((type) => changed.includes(type))) ?? [];
+}
+
+/**
+ * What the routers that have taken new rules show about them. Without that knowledge, rules that change no running program
+ * would go through a fleet one router at a time, in search of a canary.
+ */
+export function effectOfRules(reports: readonly AppliedReport[]) {
+  const changed = new Set(reports.flatMap(({ changedByRules = [] }) => changedByRules));
+  return {
+    /** Whether they change a running program somewhere. A router on which they change none then proves nothing. */
+    isTested: reports.some((each) => programsTestingRules(each).length > 0),
+    /** Whether a router with configs of these types could test them. */
+    mayReach: (types: readonly string[]): boolean => reports.length === 0 || types.some((type) => changed.has(type)),
+  };
 }

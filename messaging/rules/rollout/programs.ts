@@ -52,7 +52,7 @@ type RouterFields =
   | 'retries'
   | 'window'
   | 'rules'
-  | 'testingRules';
+  | 'changedByRules';
 
 /** A report as all other code reads it. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
@@ -69,7 +69,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
 
 export function readReport(applied: Applied): AppliedReport {
   const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift, window } = applied;
-  const { rules, testingRules } = applied;
+  const { rules, changedByRules } = applied;
   return {
     position,
     rejected,
@@ -80,7 +80,7 @@ export function readReport(applied: Applied): AppliedReport {
     retries,
     ...(window && { window }),
     ...(rules && { rules }),
-    ...(testingRules && { testingRules }),
+    ...(changedByRules && { changedByRules }),
     programs: programsIn(applied),
     namesPrograms: applied.programs !== undefined,
     isAgent: applied.ignoresOtherTypes === true,

@@ -169,10 +169,10 @@ export const appliedSchema = z.object({
   /** Only from an agent of 0.13.0 or later: the rules that it runs. */
   rules: z.array(reportedRuleSchema).max(configTypesReportedMax).optional(),
   /**
-   * Present, also if it is empty, if the agent has signers for delivered rules. It lists the types of the programs that have a
-   * config, and whose rule the last delivery has added or changed.
+   * Present, also if it is empty, if the agent has signers for delivered rules. It lists the types whose rule the
+   * last delivery has added or changed.
    */
-  testingRules: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  changedByRules: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

@@ -6,13 +6,14 @@
 
 import assert from 'node:assert';
 import { obstacleOf } from '../../../messaging/rules/rollout/config-obstacle.js';
-import { programsReachedBy } from '../../../messaging/rules/rollout/delivered-rules.js';
+import { programsTestingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
 import {
   type AppliedReport,
   type ProgramReport,
   programOf,
   reportOf,
 } from '../../../messaging/rules/rollout/programs.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import { openingText } from '../../../messaging/wire/kinds/window.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
@@ -46,6 +47,7 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
     const reported = judge(history, router, type, wanted.get(type), held && (held.get(type) ?? null));
     const isInBetween = isCurrent(reported) && mayRunOtherData(history, router, type, row, wanted.get(type));
     const program = programOf(applied, type);
+    const reached = [program, ...(type === rulesType ? programsTestingRules(applied) : [])];
     const finding = isInBetween ? inBetween : withWait(reported, program);
     const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
     if (isCurrent(finding))
@@ -53,7 +55,7 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
         ...common,
         ...(program?.unchangedTypes.includes(type) && { unchanged: true }),
         ...(wanted.has(type) &&
-          programsReachedBy(applied, type).some(({ health }) => health?.healthy === false) && {
+          reached.some((each) => each?.health?.healthy === false) && {
             cause: 'unhealthy' as const,
           }),
         // Such a program is trusted to read the config with `config()`, but nothing shows that it does.

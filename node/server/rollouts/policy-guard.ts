@@ -160,7 +160,7 @@ export class PolicyGuard {
     const reportIn = inChange(() => change);
     let typesOf: ((router: string) => readonly string[]) | undefined;
     const expected = ({ id, applied }: Pick<Progress, 'id' | 'applied'>) => {
-      if (applied?.testingRules === undefined) return applied;
+      if (applied?.changedByRules === undefined) return applied;
       typesOf ??= touchedTypesIn(change);
       return expectingRules(applied, typesOf(id));
     };

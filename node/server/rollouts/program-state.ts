@@ -6,7 +6,8 @@
  * if nginx is healthy, and harmed if nginx or a third program falls ill.
  */
 
-import { type AppliedReport, activePrograms } from '../../../messaging/rules/rollout/programs.js';
+import { programsTestingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
+import { type AppliedReport, activePrograms, type ProgramReport } from '../../../messaging/rules/rollout/programs.js';
 import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import type { Rejection, RouterHealth } from '../../../messaging/wire/schemas/rollout.js';
 import { type Condition, programKeyOf, type RouterReport, type RouterState } from './router-state.js';
@@ -44,13 +45,13 @@ export function programsOf(
     rejectedCount: rejected.length,
   });
   // New rules are a change of the programs whose rules differ, and only those are evidence for them.
-  const testing = applied.testingRules?.length ? applied.testingRules : [rulesType];
-  const handles = (types: readonly string[], type: string): boolean =>
-    type === rulesType ? types.some((each) => testing.includes(each)) : types.includes(type);
+  const testing = programsTestingRules(applied);
+  const handles = (program: ProgramReport, type: string): boolean =>
+    type === rulesType && testing.length > 0 ? testing.includes(program) : program.types.includes(type);
   const views = programs.flatMap((program) => {
     const { check, health, rejected } = program;
     const key = programKeyOf(program);
-    const types = changed.filter((type) => handles(program.types, type));
+    const types = changed.filter((type) => handles(program, type));
     const rejectedFor = faults.rejecting.find(([each]) => each === key)?.slice(1) ?? [];
     // A program without a check is as ill as its router.
     if (check !== 'present' && health === undefined)

@@ -1,6 +1,6 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
 
-import { expectingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
+import { effectOfRules, expectingRules } from '../../../messaging/rules/rollout/delivered-rules.js';
 import { lostTypesOf, programOf } from '../../../messaging/rules/rollout/programs.js';
 import { handlesType } from '../../../messaging/rules/rollout/reports.js';
 import { unintendedStop } from '../../../messaging/rules/rollout/router-effects.js';
@@ -136,17 +136,14 @@ export function factsOf(
     });
   };
 
-  // Once a router has shown which programs the new rules change, only routers with those programs can test them.
-  const ruleTypes = new Set(
-    routers.flatMap(({ id, stage: own, configs }) => {
-      const seen = own <= stage && configs.some(({ type }) => type === rulesType) ? reports.get(id) : undefined;
-      return seen && verdictOf(seen).state === 'applied' ? (seen.applied?.testingRules ?? []) : [];
+  const rulesEffect = effectOfRules(
+    routers.flatMap((each) => {
+      const seen = each.stage <= stage && getsRules(each) ? reports.get(each.id) : undefined;
+      return seen?.applied && verdictOf(seen).state === 'applied' ? seen.applied : [];
     }),
   );
-  const testsNoRule = ({ configs, types }: Participant): boolean =>
-    ruleTypes.size > 0 &&
-    configs.every(({ type }) => type === rulesType) &&
-    !types().after.some((type) => ruleTypes.has(type));
+  const testsNoRule = (each: Participant): boolean =>
+    each.configs.length === 1 && getsRules(each) && !rulesEffect.mayReach(each.types().after);
 
   const givenOf = (participant: Participant): ReportedRouter | [] => {
     const { id, configs, subjects } = participant;
@@ -191,7 +188,7 @@ export function factsOf(
         areRulesUnproven ||
         (verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending'),
       tests: configs.length === 0 ? subjects : subjectsOf(tested),
-      renders: subjectsOf(shown.filter((each) => isSame(each) && (each.type !== rulesType || ruleTypes.size === 0))),
+      renders: subjectsOf(shown.filter((each) => isSame(each) && (each.type !== rulesType || !rulesEffect.isTested))),
       unchecked: subjectsOf(loaded),
       uncheckedTypes: loaded.map(({ type }) => type),
     };
@@ -269,6 +266,8 @@ export function factsOf(
     roundSize: Math.min(sizeOf(1), sizeOf(stage), untriedMax),
   };
 }
+
+const getsRules = ({ configs }: Participant): boolean => configs.some(({ type }) => type === rulesType);
 
 const subjectsOf = (configs: Participant['configs']): readonly string[] => configs.flatMap(({ subjects }) => subjects);
 

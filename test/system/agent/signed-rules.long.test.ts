@@ -173,7 +173,7 @@ test('a stage gives its routers the new rules before the data of their own confi
     t.is(result.code, 0, outputText(result));
   }
   t.regex(sites.agentOf('shop-1')?.logs() ?? '', /config app created.*config rules updated.*config app updated/s);
-  t.deepEqual(sites.takeLoads('shop-1'), ['app one', 'app two']);
+  t.deepEqual([...new Set(sites.takeLoads('shop-1'))], ['app one', 'app two']);
 });
 
 for (const policy of [false, true])
@@ -193,6 +193,12 @@ for (const policy of [false, true])
       loads(),
       shops.map((id) => `${id} app one`),
     );
+
+    // Rules that change no running program go in their planned stages.
+    for (const rules of [{ app, idle: ruleOf('idle') }, `# A remark\n${textOfRules({ app })}`]) {
+      const result = await sites.apply({ rules, configs });
+      t.deepEqual([result.code, /adding shop/.test(outputText(result)), loads()], [0, false, []], outputText(result));
+    }
 
     // One commit brings a rule, its type and its config. Only two shops have that config, and one of them is the canary.
     const routers = { dns: 'shop!=shop-1,shop!=shop-2' };

@@ -104,8 +104,8 @@ export interface Supervisor {
   supervise(programs: Programs): void;
   /** That of the running rules, which replaces the handler's own. */
   readonly probationMs: number;
-  /** See `testingRules` in the report. */
-  readonly testing: readonly string[] | undefined;
+  /** See `changedByRules` in the report. */
+  readonly changed: readonly string[] | undefined;
 }
 
 export interface ProgramState {

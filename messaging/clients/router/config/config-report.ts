@@ -53,8 +53,8 @@ export function reportOn(
   );
   const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
   const rules = all.flatMap(([, { calls }]) => calls.rendering?.reportedRule ?? []);
-  const [testing] = all.flatMap(([, { calls }]) =>
-    calls.rendering?.supervisor ? [calls.rendering.supervisor.testing] : [],
+  const [changed] = all.flatMap(([, { calls }]) =>
+    calls.rendering?.supervisor ? [calls.rendering.supervisor.changed] : [],
   );
   const isAgent = all.some(([, { calls }]) => calls.rendering);
   const uncheckedTypes = all.flatMap(([types, { calls }]) => (calls.hasHealthCheck ? [] : types));
@@ -84,8 +84,8 @@ export function reportOn(
     // Any other program may read further configs with `config()`.
     ...(isAgent && { ignoresOtherTypes: true, uncheckedTypes }),
     ...(isAgent && checked.health?.healthy === false && { retries }),
-    ...((rules.length > 0 || testing) && { rules }),
-    ...(testing && { testingRules: [...testing] }),
+    ...((rules.length > 0 || changed) && { rules }),
+    ...(changed && { changedByRules: [...changed] }),
     ...(unchanged.length > 0 && { unchanged }),
     ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
     ...(drift.length > 0 && {
