@@ -1,5 +1,5 @@
 /** Real agents whose rules are delivered. Each program is a file, which the word `harm` makes ill once it is loaded. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
@@ -75,6 +75,7 @@ export async function startRuledSites(t: ExecutionContext, ids: readonly string[
     const text = typeof rules === 'string' ? rules : textOfRules(rules ?? {});
     writeFileSync(path.join(here, 'rules.yaml'), text);
     writeFileSync(path.join(here, 'rules.yaml.sig'), signature ?? signer.sign(text));
+    if (rules === undefined) rmSync(path.join(here, 'rules.yaml'));
     const config = (name: string, type: string, data: string): string =>
       `- { kind: config, name: ${name}, routers: "${routers[name] ?? 'all'}", spec: { type: ${type}, data: ${data} } }`;
     const lines = [
