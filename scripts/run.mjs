@@ -21,6 +21,7 @@ const programs = {
     wait: { file: 'dist/test/bench/wait.js' },
     rollout: { file: 'dist/test/bench/rollout.js' },
     teams: { file: 'dist/test/bench/teams.js' },
+    rules: { file: 'dist/test/bench/rules.js' },
     configs: { file: 'dist/test/bench/configs.js' },
     folders: { file: 'dist/test/bench/folders/main.js' },
     reading: { file: 'dist/test/bench/reading.js' },

@@ -1,7 +1,6 @@
 /** Real agents whose rules are delivered. Each program is a file, which the word `harm` makes ill once it is loaded. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { ExecutionContext } from 'ava';
 import { stringify } from 'yaml';
 import { productDefaults, quorateOn } from '../../../support/cli.js';
 import { startCluster } from '../../../support/cluster.js';
@@ -46,7 +45,12 @@ export interface Commit {
   readonly window?: string;
 }
 
-export async function startRuledSites(t: ExecutionContext, ids: readonly string[]) {
+interface Test {
+  timeout(ms: number): void;
+  teardown(end: () => Promise<void>): void;
+}
+
+export async function startRuledSites(t: Test, ids: readonly string[]) {
   t.timeout(400_000);
   const cluster = await startCluster({ controllers: 1 });
   const [here, signer] = [temporaryDirectory('sites'), newSigner()];
