@@ -66,11 +66,11 @@ export async function checkSignature(signed: SignedRules): Promise<string> {
  */
 export async function verifySignature(signed: SignedRules, signers: string, at?: number): Promise<void> {
   const key = await checkSignature(signed);
-  readTextFile(signers, { what: 'the list of signers' });
+  const text = readTextFile(signers, { what: 'the list of signers' });
   const options = ['-f', signers, ...(at === undefined ? [] : ['-O', `verify-time=${localTime(at)}`])];
   const found = await keygen(['find-principals', ...options], signed);
   let { said } = found;
-  for (const principal of found.isOk ? found.output.split('\n').filter(Boolean) : []) {
+  for (const principal of new Set([...found.output.split('\n').filter(Boolean), ...principalsOfRepeatedKeys(text)])) {
     const verified = await keygen(['verify', '-n', namespace, '-I', principal, ...options], signed);
     if (verified.isOk) return;
     said = verified.said;
@@ -80,6 +80,13 @@ export async function verifySignature(signed: SignedRules, signers: string, at?:
     `the rules are signed with ${key}, which the site's signers do not allow, or whose validity has ended (${said})`,
     `Sign them with a key of ${signers}.`,
   );
+}
+
+/** `find-principals` names only those of the first line with a key, which may be for another namespace. */
+function principalsOfRepeatedKeys(signers: string): readonly string[] {
+  const lines = [...signers.matchAll(/^\s*"?([^\s"#]+).*?\s(AAAA\S+)/gm)];
+  const repeated = [...Map.groupBy(lines, ([, , key]) => key).values()].filter(({ length }) => length > 1);
+  return repeated.flat().flatMap(([, principals = '']) => principals.split(','));
 }
 
 /** OpenSSH before 9.1 takes no time zone. */

@@ -37,6 +37,8 @@ test('the options of a signer count, as of the given time', async (t) => {
   const signed = { rules, signature: signer.sign(rules) };
   await verifySignature(signed, fileOf(signer.line('namespaces="git,quorate-rules"')));
   await t.throwsAsync(verifySignature(signed, fileOf(signer.line('namespaces="git"'))), { message: /do not allow/ });
+  const twice = fileOf(signer.line('namespaces="git"'), signer.line().replace('ops@', 'other,team@'));
+  await verifySignature(signed, twice);
   const ended = fileOf(signer.line('valid-before="20200101"'));
   await t.throwsAsync(verifySignature(signed, ended), { message: /validity has ended/ });
   await verifySignature(signed, ended, Date.UTC(2019, 11, 30));
