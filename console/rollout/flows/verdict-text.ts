@@ -105,7 +105,7 @@ function remedyOf(
     case 'edited':
       return `To keep an edit, copy it into the config. To write the files again, which keeps a copy of the edits: ${retry}`;
     case 'no-rule':
-      return `Add a rule for ${typesOf(faults)} to the agent's file, and install it on the router with \`quorate deploy router --agent FILE\`, or restart the agent. Or take the config off the router.`;
+      return `Add a rule for ${typesOf(faults)} to the delivered rules. For a local one, add it to the agent's file, and install it on the router with \`quorate deploy router --agent FILE\`, or restart the agent. Or take the config off the router.`;
     case 'lost':
     case 'pending':
       return 'See `quorate routers --offline`, and the logs of those routers.';

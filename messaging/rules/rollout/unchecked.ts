@@ -130,7 +130,7 @@ export function uncheckedError(
   const remedies = [
     'Nothing was changed.',
     ...(away.length > 0 ? [`${away[0]} could confirm it, but is offline.`] : []),
-    'Add `health` to the rule, and restart the agent; `health: "true"` states that the reload suffices.',
+    'Add `health` to the rule, and restart the agent unless the rule is delivered; `health: "true"` states that the reload suffices.',
     `The tag \`${allowUncheckedTag}: "true"\` on ${configs.length > 1 ? 'the configs' : 'the config'} ${namesText(configs, configs.length)} states that without a login, and can be part of this change.`,
     otherWay,
   ];
