@@ -6,7 +6,7 @@ import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { entityIdSchema } from '../../messaging/wire/schemas/model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { choice, durationMs, list, path, text } from '../presentation/value-schemas.js';
-import type { ApplyRules, FileRule } from './rule.js';
+import { type ApplyRules, defaultTimeoutMs, type FileRule } from './rule.js';
 
 const hourMs = 3_600_000;
 
@@ -45,7 +45,7 @@ const fields = {
   reload: command,
   health: command.optional(),
   onRemove: choice(['restore', 'keep']).optional(),
-  timeout: durationMs(100, hourMs).default(15_000),
+  timeout: durationMs(100, hourMs).default(defaultTimeoutMs),
   healthDelay: durationMs(0, hourMs).default(1_000),
   healthInterval: durationMs(100, hourMs).optional(),
   probation: durationMs(0, 24 * hourMs).optional(),

@@ -39,6 +39,8 @@ export interface ApplyRule {
   readonly contactTimeout?: number | undefined;
 }
 
+export const defaultTimeoutMs = 15_000;
+
 /** The rules by name. */
 export type ApplyRules = Readonly<Record<string, ApplyRule>>;
 
@@ -67,3 +69,6 @@ export const typesOf = ({ types }: ApplyRule): readonly string[] => [types].flat
 
 /** Does not depend on how the rule is written, or on where. */
 export const hashOfRule = (rule: ApplyRule): string => dataHashOf(JSON.parse(JSON.stringify(rule))).slice(0, 12);
+
+export const pathsOf = (rule: ApplyRule): readonly string[] =>
+  [...scopeOf(rule).files, scopeOf(rule).folder ?? []].flat();

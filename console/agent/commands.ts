@@ -14,7 +14,7 @@ import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
 import { fileOfField } from '../agent-rules/field.js';
-import { type ApplyRule, checkPathsOf, type FileRule } from '../agent-rules/rule.js';
+import { type ApplyRule, checkPathsOf, defaultTimeoutMs, type FileRule } from '../agent-rules/rule.js';
 import { contentsOf, type DeliveredFile, type Delivery, deliveryOf, modeOf, withExecute } from './delivery.js';
 import { FileNotes } from './file-notes.js';
 import { type Access, type FileSet, type FileVersion, linkVersion, sha256Of } from './file-version.js';
@@ -52,6 +52,8 @@ export interface FilesContext {
 export interface RuleContext extends FilesContext {
   readonly routerId: string;
   readonly env: NodeJS.ProcessEnv;
+  /** Whether newer rules wait to replace this one. */
+  readonly isOutdated?: (rule: ApplyRule) => boolean;
   /** Where the record is, if that is not `folder`. */
   readonly recordFolder?: string;
 }
@@ -66,6 +68,7 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
 
 /** The least time that `render` gets while the program runs harmful files. */
 const urgentRenderMinMs = 3_000;
+const outdatedLookMs = 1_000;
 const slowReloadText = "; if the program needs longer, raise the rule's `timeout`";
 const holdsKey = (bytes: Buffer): boolean => isKeyInDer(bytes) || keysIn(bytes.toString('latin1')).size > 0;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
@@ -290,7 +293,10 @@ export class RuleCommands {
     this.hasReloaded = true;
     await this.#run('reload', reload, { ...call, mayStartDaemon: true, stopsAtError: false });
     // Most reload commands only send a signal, so an immediate health check would still test the old config.
-    if (health !== undefined) await sleep(healthDelay, undefined, { signal: call.signal }).catch(() => undefined);
+    if (health !== undefined)
+      await this.#limited(healthDelay, call.signal, (signal) =>
+        sleep(healthDelay, undefined, { signal }).catch(() => undefined),
+      );
   }
 
   async health(call: Call): Promise<void> {
@@ -325,14 +331,34 @@ export class RuleCommands {
     // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
-    const running: Promise<ShellResult> = shell(line, {
-      stopsAtError: true,
-      ...options,
-      env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
-      timeoutMs: this.#rule.timeout,
-    });
-    const result = await running;
+    const { timeout } = this.#rule;
+    const result = await this.#limited(timeout, call.signal, (signal) =>
+      shell(line, {
+        stopsAtError: true,
+        ...options,
+        signal,
+        env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
+        timeoutMs: timeout,
+      }),
+    );
     return result.isOk || result.said === '' ? result : { ...result, said: this.#withoutSecrets(result.said) };
+  }
+
+  /** Only one command runs at a time. One that hangs under a long `timeout` must not keep its own correction from the site. */
+  async #limited<Result>(
+    durationMs: number,
+    given: AbortSignal | undefined,
+    work: (signal: AbortSignal | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    const { isOutdated } = this.#context;
+    if (isOutdated === undefined || durationMs <= defaultTimeoutMs) return work(given);
+    const limit = new AbortController();
+    const look = (): void => {
+      if (isOutdated(this.#rule)) limit.abort();
+      else timer = setTimeout(look, outdatedLookMs);
+    };
+    let timer = setTimeout(look, defaultTimeoutMs);
+    return work(AbortSignal.any([limit.signal, given ?? []].flat())).finally(() => clearTimeout(timer));
   }
 
   #withoutSecrets(said: string): string {

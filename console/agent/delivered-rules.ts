@@ -46,6 +46,8 @@ interface Watch {
 /** Each command of each rule has a limit of its own. */
 const applyTimeoutMs = 24 * 3_600_000;
 
+const patienceMs = 2_000;
+
 export class DeliveredRules {
   readonly #site: SiteRules;
   readonly #running: RunningRules;
@@ -56,6 +58,7 @@ export class DeliveredRules {
   #earlier: Verified | undefined;
   #watch: Watch | undefined;
   #blocks: Blocks = noBlocks;
+  #waiting: NodeJS.Timeout | undefined;
 
   constructor(site: SiteRules, running: RunningRules, current: Verified, options: AgentOptions) {
     this.#site = site;
@@ -89,6 +92,8 @@ export class DeliveredRules {
           supervise: (given) => {
             programs = given;
           },
+          expect: (data) => this.#expect(data),
+          rest: () => this.#expect(undefined),
           get probationMs() {
             return running.probationMs;
           },
@@ -98,6 +103,24 @@ export class DeliveredRules {
         },
       },
     };
+  }
+
+  /** Rules that do not get their turn soon end the commands of those that they replace. @param data undefined if none wait */
+  #expect(data: JsonMap | null | undefined): void {
+    clearTimeout(this.#waiting);
+    this.#waiting = undefined;
+    if (data === undefined) return this.#running.makeWayFor(undefined);
+    const makeWay = async (): Promise<void> => {
+      const { rules } = await ruleSetOf(
+        this.#site,
+        data === null ? undefined : signedRulesIn(data, this.#blocks),
+        this.#record,
+      );
+      if (this.#waiting === waiting) this.#running.makeWayFor(rules);
+    };
+    // Rules that do not pass are rejected when their turn comes.
+    const waiting = setTimeout(() => void makeWay().catch(() => undefined), patienceMs).unref();
+    this.#waiting = waiting;
   }
 
   async #apply(
@@ -116,24 +139,29 @@ export class DeliveredRules {
     const next = known ?? { id, set: await ruleSetOf(this.#site, signed, this.#record) };
     const isTrial = id !== undefined && reason !== 'revert' && call.key !== call.good;
     let { trial, added = [] } = this.#record;
+    const dataOf = (rule: ApplyRule) => effectiveData(router.model, router.id, rule.types);
+    const hasConfig = (rule: ApplyRule): boolean => dataOf(rule) !== null;
     const isReturn = reason !== 'change';
     const released = isReturn && trial?.id === this.#current.id ? added : [];
     if (isTrial && next !== this.#current) {
       const changed = ruleChanges(this.#running.rules, next.set.rules).starting.flatMap(({ rule }) => typesOf(rule));
       const isStaged = programs.stateOf(rulesType)?.isStaged === true;
       const begun = trialOf({ id, changed, isStaged, programs: this.#watched(programs), last: trial });
-      const dataOf = (rule: ApplyRule) =>
-        typesOf(rule).some((type) => begun.refusing.includes(type))
-          ? null
-          : effectiveData(router.model, router.id, rule.types);
-      await this.#running.test(next.set.rules, dataOf, { blocks: this.#blocks, signal });
+      await this.#running.test(next.set.rules, { dataOf, excused: begun.refusing }, { blocks: this.#blocks, signal });
       [trial, added] = [begun, await this.#running.addedBy(next.set.rules)];
     }
     await this.#save({ ...withRunning(this.#record, signed, Date.now()), trial, added });
     const hasSameData = (type: string): boolean => this.#hasSameData(type, programs);
     let reloadFailure: string | undefined;
     if (next !== this.#current) {
-      reloadFailure = await this.#running.exchange(next.set, { programs, signal, isReturn, released, hasSameData });
+      reloadFailure = await this.#running.exchange(next.set, {
+        programs,
+        signal,
+        isReturn,
+        released,
+        hasConfig,
+        hasSameData,
+      });
       [this.#earlier, this.#current] = [this.#current, next];
       this.#options.log('info', `loaded the rules: ${describe(next.set)}`, { type: rulesType });
     }

@@ -1,6 +1,6 @@
 /** Compares the rules that an agent runs with the next ones. Pure. */
 import { isDeepStrictEqual } from 'node:util';
-import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
+import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf } from '../agent-rules/rule.js';
 import { isBelow } from './folder.js';
 
 export interface RuleChanges {
@@ -16,7 +16,6 @@ export interface RuleChanges {
 
 const shareType = (one: ApplyRule, other: ApplyRule): boolean =>
   typesOf(one).some((type) => typesOf(other).includes(type));
-const pathsOf = (rule: ApplyRule): readonly string[] => [...scopeOf(rule).files, scopeOf(rule).folder ?? []].flat();
 const shareFile = (one: ApplyRule, other: ApplyRule): boolean =>
   pathsOf(one).some((a) => pathsOf(other).some((b) => a === b || isBelow(a, b) || isBelow(b, a)));
 
@@ -44,4 +43,25 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
     former === undefined && !ending.some(([, each]) => shareFile(each, rule)) ? name : [],
   );
   return { starting, added, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
+}
+
+/**
+ * Names a new rule that would take the files of a running program away, because it takes them over and has no config. That is
+ * what a slip in a name or a type does.
+ */
+export function orphanedBy(
+  present: ApplyRules,
+  next: ApplyRules,
+  hasConfig: (rule: ApplyRule) => boolean,
+): string | undefined {
+  const { starting, replaced } = ruleChanges(present, next);
+  const running = Object.entries(present).filter(([name, rule]) => replaced.includes(name) && hasConfig(rule));
+  const problems = starting.flatMap(({ name, rule }) => {
+    const [former] = running.find(([each, own]) => each === name || shareFile(own, rule)) ?? [];
+    const what = `the rule ${name} would take over the files of ${former === name ? 'its program' : `the rule ${former}`}`;
+    return former === undefined || hasConfig(rule)
+      ? []
+      : `${what}, but this router has no config of ${typesOf(rule).join(' or ')}`;
+  });
+  return problems[0];
 }

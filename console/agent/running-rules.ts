@@ -12,14 +12,14 @@ import type { Blocks } from '../../messaging/contents/read.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
-import { type ApplyRule, type ApplyRules, claimsOf, typesOf } from '../agent-rules/rule.js';
+import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
 import type { RuleContext } from './commands.js';
 import { testRule } from './dry-run.js';
 import { tidyFormerRules } from './former-rules.js';
 import { handlerFor } from './handler.js';
 import { ManagedFiles } from './managed-files.js';
 import { mapValues, readRecord } from './record.js';
-import { ruleChanges } from './rule-changes.js';
+import { orphanedBy, ruleChanges } from './rule-changes.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
@@ -38,6 +38,7 @@ interface Exchange {
   readonly isReturn: boolean;
   /** For a return: the rules that give their files back, because they have come with the failed ones. */
   readonly released: readonly string[];
+  readonly hasConfig: (rule: ApplyRule) => boolean;
   /** For a return: whether the program of this type still has the data with which the last exchange has left it. */
   readonly hasSameData: (type: string) => boolean;
 }
@@ -62,6 +63,9 @@ export class RunningRules {
   /** Rules that have left with the last exchange, and may still follow the removal of their config. */
   #retired: readonly ManagedFiles[] = [];
   #wayBack: WayBack | undefined;
+  /** The hashes of newer rules that wait for a command to end. */
+  #awaited: ReadonlySet<string> | undefined;
+  readonly #outdated = new WeakSet<ApplyRule>();
   #tidying: Promise<unknown> = Promise.resolve();
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine */
@@ -100,6 +104,14 @@ export class RunningRules {
     for (const files of [...this.#managed.values(), ...this.#retired]) await files.idle();
   }
 
+  /** While other rules wait, the commands of those that they replace get no more than the default time. */
+  makeWayFor(next: ApplyRules | undefined): void {
+    this.#awaited = next && new Set(Object.values(next).map(hashOfRule));
+  }
+
+  readonly #isOutdated = (rule: ApplyRule): boolean =>
+    this.#outdated.has(rule) || this.#awaited?.has(hashOfRule(rule)) === false;
+
   /** The rules among these that would write their first files. */
   async addedBy(next: ApplyRules): Promise<readonly string[]> {
     const { added } = ruleChanges(this.rules, next);
@@ -109,18 +121,20 @@ export class RunningRules {
 
   /**
    * Renders and checks the data of each changed rule, and changes nothing.
-   * @param dataOf null if a rule has no data to be tested with
+   * @param excused the types whose data need not pass, because it was refused before
    * @throws StepError; QuorateError `invalid-config` if a rule cannot work on this machine
    */
   async test(
     next: ApplyRules,
-    dataOf: (rule: ApplyRule) => JsonMap | null,
+    { dataOf, excused }: { dataOf: (rule: ApplyRule) => JsonMap | null; excused: readonly string[] },
     call: { blocks: Blocks; signal: AbortSignal },
   ) {
+    const orphaned = orphanedBy(this.rules, next, (rule) => dataOf(rule) !== null);
+    if (orphaned !== undefined) throw new StepError(orphaned, 'render');
     for (const { name, rule, former } of ruleChanges(this.rules, next).starting) {
       this.#manage(name, rule);
-      const data = former === undefined ? null : dataOf(rule);
-      if (former === undefined || data === null) continue;
+      const data = dataOf(rule);
+      if (former === undefined || data === null || typesOf(rule).some((type) => excused.includes(type))) continue;
       const context = { ...this.#contextOf(former), ...claimsOf(next), ...call };
       await testRule(rule, data, { ...context, recordFolder: context.folder }).catch((error: unknown) => {
         // The files of the data are on their way. They get their own check.
@@ -191,14 +205,23 @@ export class RunningRules {
   async #end(
     { replaced, leaving }: ReturnType<typeof ruleChanges>,
     next: ApplyRules,
-    { programs, signal, released }: Exchange,
+    { programs, signal, released, hasConfig }: Exchange,
   ): Promise<void> {
     const named = (names: readonly string[]) => names.flatMap((name) => this.#managed.get(name) ?? []);
     const { undone = [], staying = [] } = Object.groupBy(named(leaving), ({ reportedRule }) =>
       released.includes(reportedRule.name) ? 'undone' : 'staying',
     );
     const present = [...this.#retired, ...named([...replaced, ...leaving])];
+    // A program that moves to another type keeps its files until it gets the new ones.
+    const movesOn = ({ rule, reportedRule }: ManagedFiles): boolean =>
+      Object.entries(next).some(
+        ([name, each]) =>
+          (name === reportedRule.name || isDeepStrictEqual(scopeOf(each), scopeOf(rule))) && hasConfig(each),
+      );
+    for (const { rule } of present) if (this.#isOutdated(rule)) this.#outdated.add(rule);
+    for (const { rule } of undone) this.#outdated.add(rule);
     const retiring = present
+      .filter((each) => !movesOn(each))
       .filter((each) => staying.includes(each) || programs.stateOf(firstType(each.rule))?.hasConfig === false)
       .map(({ rule }) => firstType(rule));
     for (const type of retiring) programs.retire(type, this.probationMs);
@@ -226,10 +249,17 @@ export class RunningRules {
 
   #contextOf(name: string): RuleContext {
     const { dataDirectory, ...shared } = this.#options;
-    return { ...shared, ...this.#claims, name, folder: resolve(dataDirectory, 'agent', name) };
+    return {
+      ...shared,
+      ...this.#claims,
+      isOutdated: this.#isOutdated,
+      name,
+      folder: resolve(dataDirectory, 'agent', name),
+    };
   }
 
   #manage(name: string, rule: ApplyRule): ManagedFiles {
-    return new ManagedFiles(rule, this.#contextOf(name), () => this.#tidying);
+    // Each handler has its own copy, because a rule that was outdated may return.
+    return new ManagedFiles({ ...rule }, this.#contextOf(name), () => this.#tidying);
   }
 }

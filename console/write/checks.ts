@@ -30,7 +30,7 @@ import { baselineRefusal } from './baseline-refusal.js';
 import { handEditWarnings } from './hand-edits.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 import { holdsKey, privateKeyFindings } from './private-keys.js';
-import { mayWriteRules, rulesRefusals, sitesWithoutSigners } from './rules-checks.js';
+import { mayWriteRules, rulesOnSites, rulesRefusals } from './rules-checks.js';
 import { formatRefusals, hasNewFormat } from './schema-formats.js';
 import { hasWindow, windowFindings } from './window-checks.js';
 
@@ -54,7 +54,7 @@ export const writeChecks = {
   windows: { concernsNew: hasWindow, run: windowFindings },
   'enabled-routers': { concernsNew: never, run: enabledRouters },
   rules: { concernsNew: mayWriteRules, run: deliveredRules },
-  'rule-signers': { concernsNew: never, run: sitesWithoutSigners },
+  'rules-on-sites': { concernsNew: never, run: rulesOnSites },
   delivery: {
     concernsNew: affectsRouters,
     run: ({ delivery: { warnings, refusal } }) => [...warnings, refusal ?? []].flat(),

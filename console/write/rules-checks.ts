@@ -8,9 +8,10 @@ import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { parseRules, signedRulesIn } from '../agent-rules/rules-config.js';
 import { checkSignature } from '../agent-rules/signature.js';
+import { loadFiles } from '../contents/download.js';
 import { knownBlocks } from '../contents/known.js';
 import { allRouters } from '../model-access/read-routers.js';
-import { isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
+import { droppedByRules, isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 
 /** An update does not name the type of its config. */
@@ -40,10 +41,16 @@ export async function rulesRefusals(written: readonly Entity[]): Promise<readonl
   return refusals;
 }
 
+export async function rulesOnSites(facts: Facts): Promise<Findings> {
+  const { state, change } = facts;
+  if (newRulesIn(change).size === 0) return [];
+  await loadFiles(state.client, [...change.before, ...change.after].filter(isRulesConfig));
+  return [...(await sitesWithoutSigners(facts)), ...droppedByRules(change)];
+}
+
 /** Such routers would be in the last stage, so a rollout would change all others, and then be undone. */
-export async function sitesWithoutSigners({ state: { client }, intent, change, delivery }: Facts): Promise<Findings> {
+async function sitesWithoutSigners({ state: { client }, intent, change, delivery }: Facts): Promise<Findings> {
   const configs = newRulesIn(change);
-  if (configs.size === 0) return [];
   const lacking = (await allRouters(client)).filter(
     (view) => configs.has(view.id) && view.applied !== undefined && reportOf(view)?.changedByRules === undefined,
   );

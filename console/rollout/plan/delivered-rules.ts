@@ -1,6 +1,7 @@
 /** What a change of delivered rules means for each agent: which types it will handle, and which rules it would test. Pure. */
 
 import { reportOf, withExpectedRules } from '../../../messaging/rules/rollout/programs.js';
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import { allowsUnchecked, type Trial } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import type { ModelChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
@@ -12,7 +13,7 @@ import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { fileOfField } from '../../agent-rules/field.js';
-import { hashOfRule, typesOf } from '../../agent-rules/rule.js';
+import { hashOfRule, pathsOf, typesOf } from '../../agent-rules/rule.js';
 import { parseRules } from '../../agent-rules/rules-config.js';
 import { knownBlocks } from '../../contents/known.js';
 
@@ -27,6 +28,7 @@ const rulesOf = memoized(({ spec }: Entity) => {
     hash: hashOfRule(rule),
     types: typesOf(rule),
     hasCheck: rule.health !== undefined,
+    paths: pathsOf(rule),
   }));
 });
 
@@ -80,4 +82,36 @@ export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]
       return [{ router: view.id, isOnline: view.online, ...about, evidence: counts ? 'counts' : 'unchecked' }];
     });
   });
+}
+
+/** A slip in a type or a path may pass every check of a site, so the plan says what the delivered rules let go of. */
+export function droppedByRules(change: ModelChange): readonly string[] {
+  const configs = newRulesIn(change);
+  if (configs.size === 0) return [];
+  const [had, has] = [configsIn(change.before), configsIn(change.after)];
+  const found = [...configs].flatMap(([router, config]) => {
+    const [earlier, next] = [had(router, rulesType), rulesOf(config)];
+    return (earlier ? rulesOf(earlier) : []).flatMap(({ name, types, paths }) => {
+      const kept = types.filter((type) => has(router, type));
+      const unruled = kept.filter((type) => !next.some((each) => each.types.includes(type)));
+      const isContinued = kept.length > unruled.length;
+      const dropped = paths.filter((path) => isContinued && !next.some((each) => each.paths.includes(path)));
+      return [
+        ...unruled.map(
+          (type) => `no delivered rule has ${type} any more. Unless a local one does, its config is ignored`,
+        ),
+        ...dropped.map(
+          (path) => `the rule ${name} no longer names ${path}, which is deleted or gets its original back`,
+        ),
+      ].map((sentence) => ({ router, sentence }));
+    });
+  });
+  return Array.from(
+    Map.groupBy(found, ({ sentence }) => sentence),
+    ([sentence, all]) =>
+      `${sentence} (on ${namesText(
+        all.map(({ router }) => router),
+        all.length,
+      )})`,
+  );
 }

@@ -201,6 +201,55 @@ test('a rule that leaves with its config does its onRemove, and otherwise its pr
   t.is(shop.file('mail.conf'), undefined);
 });
 
+test('a slip in a name or a type takes no files away, and a program moves to another type without a gap', async (t) => {
+  const shop = await startShop(t);
+  for (const [name, slip] of [
+    ['apq', app],
+    ['app', { ...app, types: ['apq'], field: 'apq.text' }],
+  ] as const) {
+    await shop.fails(
+      { rules: { [name]: slip, dns }, configs },
+      /take over the files of .*no config of apq.*no delivered rule has app any more/,
+    );
+    await shop.passes({ rules: { app, dns }, configs });
+  }
+  t.deepEqual([shop.loads(), shop.file('app.conf')], [[], 'one']);
+  const moved = await shop.apply({ rules: { app: { ...app, file: onSite('apq.conf') }, dns }, configs }, '--dry-run');
+  t.regex(outputText(moved), /the rule app no longer names \S+app\.conf, which is deleted.*\(on shop\)/);
+
+  await shop.passes({ rules: { 'app.v2': app, dns }, configs: { 'app.v2': 'second', dns: 'two' } });
+  t.deepEqual(shop.loads(), ['app second']);
+});
+
+for (const [title, rules, data] of [
+  ['a changed reload', { app, dns: { ...dns, reload: 'touch hangs; sleep 1800', timeout: '30m' } }, configs],
+  [
+    'a new program',
+    { app, dns, log: ruleOf('log', { reload: 'touch hangs; sleep 1800', timeout: '30m' }) },
+    { ...configs, log: 'three' },
+  ],
+] as const)
+  test(`${title} that hangs under a long timeout does not keep other rules from the site`, async (t) => {
+    const shop = await startShop(t);
+    await shop.passes({ rules, configs: data }, '--no-wait');
+    await shop.until('the command', () => shop.file('hangs') === '');
+    await shop.passes({ rules: { app: { ...app, ...rendering('new') }, dns }, configs }, '--wait-timeout', '4m');
+    t.deepEqual(['app.loaded', 'dns.loaded', 'log.conf'].map(shop.file), ['one new', 'two', undefined]);
+  });
+
+test('a slow command of a rule that stays is not cut short by other rules', async (t) => {
+  const slow = { ...dns, reload: `touch began; ! grep -q slow dns.conf || sleep 20; ${dns.reload}`, timeout: '5m' };
+  const shop = await startShop(t, { rules: { app, dns: slow }, configs });
+  rmSync(shop.at('shop', 'began'));
+  await shop.passes({ rules: { app, dns: slow }, configs: { ...configs, dns: 'slow' } }, '--no-wait');
+  await shop.until('the command', () => shop.file('began') === '');
+  await shop.passes({
+    rules: { app: { ...app, ...rendering('new') }, dns: slow },
+    configs: { ...configs, dns: 'slow' },
+  });
+  t.deepEqual(shop.loads(), ['dns slow', 'app one new']);
+});
+
 test('a delivered rule replaces the local one of its name, also at a start, and the local one returns', async (t) => {
   const sites = await startRuledSites(t, ['shop']);
   const local = { app: { ...app, ...rendering('local') }, dns };

@@ -172,7 +172,7 @@ const [plain, lab] = ['tags: {}', 'tags: {site: lab}'];
  * Two checks need routers, and concern only `apply`: see replaced-rollout.long.test.ts and harmless-work.long.test.ts. For
  * `large-data`, see smallest-payload.long.test.ts, for `baseline`, earlier-release.long.test.ts, and for
  * `enabled-routers`, enabled-routers.long.test.ts. `hand-edits` is in returns.long.test.ts,
- * `plain-readers` in plain-readers.long.test.ts, `windows` in windows.long.test.ts, and `rule-signers` in
+ * `plain-readers` in plain-readers.long.test.ts, `windows` in windows.long.test.ts, and `rules-on-sites` in
  * signed-rules.long.test.ts.
  */
 const table: Readonly<
@@ -187,7 +187,7 @@ const table: Readonly<
       | 'hand-edits'
       | 'plain-readers'
       | 'windows'
-      | 'rule-signers'
+      | 'rules-on-sites'
     >,
     readonly Row[]
   >

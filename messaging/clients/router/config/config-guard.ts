@@ -149,6 +149,10 @@ export class ConfigGuard {
     const { checkAtMs } = this.#state;
     this.#watchedUntilMs = Math.max(this.#watchedUntilMs, nowMs + durationMs);
     if (checkAtMs < Infinity) this.#enter({ ...this.#state, checkAtMs: Math.min(checkAtMs, nowMs) });
+    this.retryRefused();
+  }
+
+  retryRefused(): void {
     this.#enter(retryRefused(this.#state));
   }
 

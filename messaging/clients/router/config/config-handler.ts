@@ -102,6 +102,10 @@ export interface RenderingHandler extends ConfigHandler {
 export interface Supervisor {
   /** Called once, before any other method. */
   supervise(programs: Programs): void;
+  /** Called when the model asks for other rules, which may be during a call of any handler. */
+  expect(data: JsonMap | null): void;
+  /** Called whenever it has had its turn, and has no new data left to try. */
+  rest(): void;
   /** That of the running rules, which replaces the handler's own. */
   readonly probationMs: number;
   /** See `changedByRules` in the report. */

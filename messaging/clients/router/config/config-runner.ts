@@ -34,6 +34,7 @@ import { concernsConfigsOf } from './effective-config.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
 import { RuleNotices } from './rule-notices.js';
+import { hasSameData } from './variants.js';
 import { WindowKeeper } from './window-keeper.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
@@ -292,7 +293,11 @@ export class ConfigRunner {
       else if (handled.firstKey !== content.key) handled.firstKey = null;
       handled.hasConfig = content.data !== null && !this.#store.disabled;
       if (isSuspended(handled) || !this.#options.contents.has(content.data)) continue;
+      const isNew = !hasSameData(guard.wanted, content);
       guard.want(content, position, state, versions.isStaged, handled.firstKey !== null);
+      if (isNew) handled.calls.rendering?.supervisor?.expect(content.data);
+      // Rules that have come before the data of their change get another attempt with it.
+      if (isNew && type !== rulesType) this.#handled.get(rulesType)?.guard?.retryRefused();
       if (state === 'disabled') this.#store.disabled = true;
     }
     this.#wake();
@@ -360,6 +365,8 @@ export class ConfigRunner {
       return Infinity;
     }
     const work = guard?.next();
+    const { supervisor } = handled.calls.rendering ?? {};
+    if (supervisor && guard?.isDue === false) supervisor.rest();
     if (guard) versions.releaseHolds(this.#store.recordOf(type));
     if (work !== undefined && work.atMs <= nowMs) await this.#take(handled, work);
     return work?.atMs ?? Infinity;
