@@ -158,6 +158,10 @@ test('a correction is accepted although the earlier health was failing, and a lo
   await shop.start('shop');
   writeFileSync(shop.at('shop', 'moved'), '');
   await shop.until('the illness', async () => (await shop.viewOf('shop'))?.applied?.health?.healthy === false);
+  await shop.fails(
+    { rules: { app, dns: { ...moved, timeout: '9s' } }, configs },
+    /health check for quorate-rules.v1 fails/,
+  );
   await shop.passes({ rules: { app, dns }, configs });
   t.like((await shop.viewOf('shop'))?.applied, { health: { healthy: true }, rejectedCount: 0 });
 
@@ -179,6 +183,34 @@ test('one commit changes a rule together with its data, although each fails with
   const undo = await shop.quorate('model', 'undo', ...changes.map(({ position }) => formatPosition(position)), '--yes');
   t.is(undo.code, 0, outputText(undo));
   t.is(shop.file('app.loaded'), 'three');
+});
+
+test('data that arrives just before its rules is not tried under the earlier ones', async (t) => {
+  const expecting = (word: string) => ({
+    app: {
+      ...app,
+      health: `test ! -e slow || { touch asked; sleep 2; }; grep -q ${word} app.loaded`,
+      healthInterval: '1h',
+      probation: '0s',
+    },
+  });
+  const shop = await startShop(t, { rules: expecting('one'), configs: { app: 'one' } });
+  const update = (id: string, data: unknown) =>
+    shop.cluster.api.request('model.update', { kind: 'config', id, patch: { spec: { data } } });
+  const rules = textOfRules(expecting('two'));
+  const signed = { rules, signature: shop.signer.sign(rules) };
+  writeFileSync(shop.at('shop', 'slow'), '');
+  await update('app', { text: 'two' });
+  await shop.until('the check before the trial', () => shop.file('asked') === '');
+  await update('rules', signed);
+  rmSync(shop.at('shop', 'slow'));
+  await shop.until(
+    'the data',
+    async () =>
+      shop.file('app.loaded') === 'two' &&
+      /loaded the rules.*loaded the rules/s.test(shop.agentOf('shop')?.logs() ?? ''),
+  );
+  t.notRegex(shop.agentOf('shop')?.logs() ?? '', /rejected/);
 });
 
 test('a rule that leaves with its config does its onRemove, and otherwise its program and its files stay', async (t) => {

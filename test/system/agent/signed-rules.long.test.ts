@@ -176,6 +176,28 @@ test('a stage gives its routers the new rules before the data of their own confi
   t.deepEqual([...new Set(sites.takeLoads('shop-1'))], ['app one', 'app two']);
 });
 
+test('each changed rule gets a canary, and the leader counts on the rules of a change too', async (t) => {
+  const all = [...shops, 'shop-5'];
+  const sites = await startRuledSites(t, all);
+  await Promise.all(all.map((id) => sites.start(id)));
+  const routers = { app: 'shop!=shop-3,shop!=shop-4,shop!=shop-5', dns: 'shop!=shop-1,shop!=shop-2' };
+  const both = { configs: { app: 'one', dns: 'two' }, routers };
+  t.is(
+    (await sites.apply({ rules: { app, dns: { ...dns, health: undefined } }, ...both }, '--stages', 'none')).code,
+    0,
+  );
+  t.is((await sites.quorate('rollout', 'policy', 'set', '--stages', '1,100%', '--bake', '1s')).code, 0);
+
+  // The rule gains the check that its new data needs.
+  const checked = await sites.apply({ rules: { app, dns }, configs: { app: 'one', dns: 'three' }, routers });
+  t.is(checked.code, 0, outputText(checked));
+  for (const id of all) sites.takeLoads(id);
+  const rules = { app: { ...app, ...rendering('new') }, dns: { ...dns, ...rendering('harm') } };
+  const harmful = await sites.apply({ rules, configs: { app: 'one', dns: 'three' }, routers });
+  t.is(harmful.code, 1);
+  t.is(all.filter((id) => sites.takeLoads(id).includes('dns three harm')).length, 1, outputText(harmful));
+});
+
 for (const policy of [false, true])
   test(`rules are rolled out like any config, ${policy ? 'under a policy' : 'by the default stages'}`, async (t) => {
     const sites = await startRuledSites(t, shops);
