@@ -130,6 +130,28 @@ test('a program that falls ill during the probation takes the rules back, also i
   t.deepEqual(shop.loads(), ['app one spoils', 'app one']);
 });
 
+test('first rules that fail during their probation give way to the local ones', async (t) => {
+  const sites = await startRuledSites(t, ['shop']);
+  await sites.start('shop', { local: { app } });
+  t.is((await sites.apply({ configs: { app: 'one' } })).code, 0);
+  t.is((await sites.apply({ rules: { app: { ...app, health: 'test ! -e later' } }, configs: { app: 'one' } })).code, 0);
+  writeFileSync(sites.at('shop', 'later'), '');
+  await sites.until('the local rule', async () => (await sites.rulesOf('shop')) === 'app local');
+  await sites.until('the health', async () => (await sites.viewOf('shop'))?.applied?.health?.healthy);
+  t.is(sites.read('shop', 'app.loaded'), 'one');
+});
+
+test('a return needs no check, which the failed rules may have broken', async (t) => {
+  const checked = { ...app, check: 'test ! -e broken' };
+  const shop = await startShop(t, { rules: { app: checked, dns }, configs });
+  const rules = { app: { ...app, ...rendering('new') }, dns: { ...dns, reload: 'touch broken; false' } };
+  await shop.fails({ rules, configs }, /the rule dns: reload failed/);
+  t.deepEqual(
+    shop.loads().filter((line) => line.startsWith('app')),
+    ['app one new', 'app one'],
+  );
+});
+
 test('neither an illness after the probation nor harmful data within it takes the rules back', async (t) => {
   const shop = await startShop(t, { rules: { app: { ...app, probation: '0s' } }, configs: { app: 'one' } });
   const rules = { app: { ...app, ...rendering('new'), probation: '0s' } };
