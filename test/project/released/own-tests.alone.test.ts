@@ -37,12 +37,12 @@ const replaced = [
 
 /**
  * Makes a module of the release export the names of today's. The release's own helpers also import internal names from
- * the modules of `messaging`, which this build may lack. Those names stay the release's.
+ * those of `messaging` and of the config file, which this build may lack. Those names stay the release's.
  */
 async function replace(dist: string, name: string): Promise<void> {
   const file = path.join(dist, name);
   const today = pathToFileURL(path.join(checkoutRoot, 'dist', name)).href;
-  if (!name.startsWith('messaging/')) return writeFileSync(file, `export * from "${today}";\n`);
+  if (!/^(messaging|console\/cli\/config)\//.test(name)) return writeFileSync(file, `export * from "${today}";\n`);
   const released = file.replace(/js$/, 'released.js');
   renameSync(file, released);
   const names = Object.keys(await import(today));
