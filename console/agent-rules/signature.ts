@@ -18,9 +18,9 @@ const script = 'cat | { printf %s "$SIGNATURE" | ssh-keygen -Y "$@" -s /dev/fd/3
 export const signingCommand = `ssh-keygen -Y sign -n ${namespace} -f KEY <rules.yaml >rules.yaml.sig`;
 
 /** @throws QuorateError `check-failed` if the program has given no verdict */
-function keygen(words: readonly string[], { rules, signature }: SignedRules) {
+function keygen(words: readonly string[], { rules, signature }: SignedRules, zone = 'UTC0') {
   const { promise, resolve, reject } = Promise.withResolvers<{ isOk: boolean; output: string; said: string }>();
-  const env = { PATH: process.env['PATH'], TZ: process.env['TZ'], SIGNATURE: signature };
+  const env = { PATH: process.env['PATH'], TZ: zone, SIGNATURE: signature };
   const child = execFile(
     '/bin/sh',
     ['-c', script, 'sh', ...words],
@@ -64,14 +64,15 @@ export async function checkSignature(signed: SignedRules): Promise<string> {
  * @param at the time at which the key, or its certificate, must have been valid. Default: now.
  * @throws QuorateError `check-failed` | `invalid-config`
  */
-export async function verifySignature(signed: SignedRules, signers: string, at?: number): Promise<void> {
+export async function verifySignature(signed: SignedRules, signers: string, at = Date.now()): Promise<void> {
   const key = await checkSignature(signed);
   const text = readTextFile(signers, { what: 'the list of signers' });
-  const options = ['-f', signers, ...(at === undefined ? [] : ['-O', `verify-time=${localTime(at)}`])];
-  const found = await keygen(['find-principals', ...options], signed);
+  const { time, zone } = localTime(at);
+  const options = ['-f', signers, '-O', `verify-time=${time}`];
+  const found = await keygen(['find-principals', ...options], signed, zone);
   let { said } = found;
   for (const principal of new Set([...found.output.split('\n').filter(Boolean), ...principalsOfRepeatedKeys(text)])) {
-    const verified = await keygen(['verify', '-n', namespace, '-I', principal, ...options], signed);
+    const verified = await keygen(['verify', '-n', namespace, '-I', principal, ...options], signed, zone);
     if (verified.isOk) return;
     said = verified.said;
   }
@@ -89,10 +90,14 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
   return repeated.flat().flatMap(([, principals = '']) => principals.split(','));
 }
 
-/** OpenSSH before 9.1 takes no time zone. */
-const localTime = (at: number): string =>
-  Temporal.Instant.fromEpochMilliseconds(at)
-    .toZonedDateTimeISO(Temporal.Now.timeZoneId())
-    .toPlainDateTime()
-    .toString({ smallestUnit: 'second' })
-    .replaceAll(/\D/g, '');
+/**
+ * OpenSSH before 9.1 takes only local times, and many versions read them as if there were no summer time. So it runs in a zone
+ * with a fixed offset, whose sign POSIX writes the other way round.
+ */
+function localTime(at: number): { readonly time: string; readonly zone: string } {
+  const local = Temporal.Instant.fromEpochMilliseconds(at).toZonedDateTimeISO(Temporal.Now.timeZoneId());
+  return {
+    time: local.toPlainDateTime().toString({ smallestUnit: 'second' }).replaceAll(/\D/g, ''),
+    zone: `LOCAL${local.offsetNanoseconds > 0 ? '-' : '+'}${local.offset.slice(1)}`,
+  };
+}

@@ -47,9 +47,10 @@ test('the options of a signer count, as of the given time', async (t) => {
 
 test('a certificate passes only within its time, in any time zone', async (t) => {
   const [authority, signer] = [newSigner(), newSigner()];
-  signer.certify(authority, '-3h:-1h');
+  signer.certify(authority, '-130m:-110m');
   const [signed, signers] = [{ rules, signature: signer.sign(rules) }, fileOf(authority.line('cert-authority'))];
-  for (const zone of ['Asia/Tokyo', 'America/Los_Angeles', 'UTC']) {
+  // On any day, it is summer in one of these zones.
+  for (const zone of ['Australia/Adelaide', 'America/St_Johns', 'Europe/Berlin', 'Asia/Tokyo', 'UTC']) {
     process.env['TZ'] = zone;
     await verifySignature(signed, signers, Date.now() - 2 * hourMs);
     for (const at of [undefined, Date.now() - 4 * hourMs])
