@@ -139,7 +139,7 @@ export class DeliveredRules {
     const next = known ?? { id, set: await ruleSetOf(this.#site, signed, this.#record) };
     const isTrial = id !== undefined && reason !== 'revert' && call.key !== call.good;
     let { trial, added = [] } = this.#record;
-    const dataOf = (rule: ApplyRule) => effectiveData(router.model, router.id, rule.types);
+    const dataOf = ({ types }: Pick<ApplyRule, 'types'>) => effectiveData(router.model, router.id, types);
     const hasConfig = (rule: ApplyRule): boolean => dataOf(rule) !== null;
     const isReturn = reason !== 'change';
     const released = isReturn && trial?.id === this.#current.id ? added : [];

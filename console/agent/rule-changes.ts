@@ -3,9 +3,18 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf } from '../agent-rules/rule.js';
 import { isBelow } from './folder.js';
 
+interface StartingRule {
+  readonly name: string;
+  readonly rule: ApplyRule;
+  /** The present rule whose type or name it takes over. */
+  readonly former: string | undefined;
+  /** The present rules that have run its program so far: the former one, and those whose files it takes over. */
+  readonly predecessors: readonly string[];
+}
+
 export interface RuleChanges {
-  /** The rules that are new or changed, each with the present rule whose program it takes over. */
-  readonly starting: readonly { readonly name: string; readonly rule: ApplyRule; readonly former?: string }[];
+  /** The rules that are new or changed. */
+  readonly starting: readonly StartingRule[];
   /** The new rules that take over nothing of a present one. */
   readonly added: readonly string[];
   /** The present rules whose name, types or files go to another rule. */
@@ -32,36 +41,44 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
   const ending = Object.entries(present).filter(([name]) => !isKept(name));
   const starting = Object.entries(next).flatMap(([name, rule]) => {
     const [former] = ending.find(([, each]) => shareType(each, rule)) ?? ending.find(([each]) => each === name) ?? [];
-    return isKept(name) ? [] : { name, rule, ...(former !== undefined && { former }) };
+    const predecessors = ending.flatMap(([each, own]) => (each === former || shareFile(own, rule) ? each : []));
+    return isKept(name) ? [] : { name, rule, former, predecessors };
   });
   const { replaced = [], leaving = [] } = Object.groupBy(ending, ([name, rule]) =>
     starting.some((each) => each.name === name || shareType(each.rule, rule) || shareFile(each.rule, rule))
       ? 'replaced'
       : 'leaving',
   );
-  const added = starting.flatMap(({ name, rule, former }) =>
-    former === undefined && !ending.some(([, each]) => shareFile(each, rule)) ? name : [],
-  );
+  const added = starting.flatMap(({ name, predecessors }) => (predecessors.length === 0 ? name : []));
   return { starting, added, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
 }
 
 /**
- * Names a new rule that would take the files of a running program away, because it takes them over and has no config. That is
- * what a slip in a name or a type does.
+ * Names a new rule that would take files away from a running program, because it takes them over and has no config for them.
+ * That is what a slip in a name or a type does, also in one of several types.
  */
 export function orphanedBy(
   present: ApplyRules,
   next: ApplyRules,
-  hasConfig: (rule: ApplyRule) => boolean,
+  hasConfig: (type: string) => boolean,
 ): string | undefined {
   const { starting, replaced } = ruleChanges(present, next);
-  const running = Object.entries(present).filter(([name, rule]) => replaced.includes(name) && hasConfig(rule));
-  const problems = starting.flatMap(({ name, rule }) => {
-    const [former] = running.find(([each, own]) => each === name || shareFile(own, rule)) ?? [];
-    const what = `the rule ${name} would take over the files of ${former === name ? 'its program' : `the rule ${former}`}`;
-    return former === undefined || hasConfig(rule)
-      ? []
-      : `${what}, but this router has no config of ${typesOf(rule).join(' or ')}`;
-  });
+  const running = Object.entries(present).filter(
+    ([name, rule]) => replaced.includes(name) && typesOf(rule).some(hasConfig),
+  );
+  const [ruled, nextRuled] = [present, next].map((rules) => new Set(Object.values(rules).flatMap(typesOf)));
+  const problems = starting.flatMap(({ name, rule }) =>
+    running
+      .filter(([former, own]) => former === name || shareFile(own, rule))
+      .flatMap(([former, own]) => {
+        const lost = typesOf(own).filter((type) => hasConfig(type) && !nextRuled?.has(type));
+        const gained = typesOf(rule).filter((type) => !ruled?.has(type));
+        const isPartlyLost = lost.length > gained.filter(hasConfig).length;
+        const needed = typesOf(rule).some(hasConfig) ? (isPartlyLost ? gained : []) : typesOf(rule);
+        const missing = needed.filter((type) => !hasConfig(type));
+        const what = `the rule ${name} would take over the files of ${former === name ? 'its program' : `the rule ${former}`}`;
+        return missing.length === 0 ? [] : `${what}, but this router has no config of ${missing.join(' or ')}`;
+      }),
+  );
   return problems[0];
 }

@@ -126,10 +126,10 @@ export class RunningRules {
    */
   async test(
     next: ApplyRules,
-    { dataOf, excused }: { dataOf: (rule: ApplyRule) => JsonMap | null; excused: readonly string[] },
+    { dataOf, excused }: { dataOf: (rule: Pick<ApplyRule, 'types'>) => JsonMap | null; excused: readonly string[] },
     call: { blocks: Blocks; signal: AbortSignal },
   ) {
-    const orphaned = orphanedBy(this.rules, next, (rule) => dataOf(rule) !== null);
+    const orphaned = orphanedBy(this.rules, next, (types) => dataOf({ types }) !== null);
     if (orphaned !== undefined) throw new StepError(orphaned, 'render');
     for (const { name, rule, former } of ruleChanges(this.rules, next).starting) {
       this.#manage(name, rule);
@@ -168,11 +168,12 @@ export class RunningRules {
     const checkpoints = new Map(
       configured(present).map(([name, rule]) => [name, programs.stateOf(firstType(rule))?.checkpoint]),
     );
-    const reloading = starting.filter(({ rule, former }) => {
-      const files = ended.get(former ?? '');
-      // After a restart, nobody knows whether the failed command has run.
-      return files !== undefined && files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded);
-    });
+    const reloading = starting.filter(({ rule, predecessors }) =>
+      predecessors
+        .flatMap((name) => ended.get(name) ?? [])
+        // After a restart, nobody knows whether the failed command has run.
+        .some((files) => files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded)),
+    );
     await this.#end(changes, next.rules, exchange);
 
     this.#claim(next.rules);

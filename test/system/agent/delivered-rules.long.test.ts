@@ -275,6 +275,34 @@ test('a slip in a name or a type takes no files away, and a program moves to ano
   t.deepEqual(shop.loads(), ['app second']);
 });
 
+test('a slip in one of several types takes no files away', async (t) => {
+  const both = (type: string) =>
+    ruleOf('app', {
+      types: ['app', type],
+      file: undefined,
+      field: undefined,
+      files: {
+        [onSite('app.conf')]: { field: 'app.text' },
+        [onSite('dns.conf')]: { render: 'grep -o two || echo gone' },
+      },
+    });
+  const shop = await startShop(t, { rules: { app: both('dns') }, configs });
+  await shop.fails({ rules: { app: both('dnz') }, configs }, /take over the files of .*no config of dnz/);
+  t.deepEqual([shop.loads(), shop.file('dns.conf')], [[], 'two\n']);
+});
+
+test('a move to another type with equal data tries its changed reload, and returns with the earlier one', async (t) => {
+  const shop = await startShop(t);
+  const moved = (reload: string) => ({
+    rules: { 'app.v2': { ...app, reload }, dns },
+    configs: { ...configs, 'app.v2': 'one' },
+  });
+  await shop.fails(moved('echo harm >app.loaded; false'), /the rule app.v2: reload failed/);
+  t.deepEqual([shop.loads(), shop.file('app.loaded')], [['app one'], 'one']);
+  await shop.passes(moved(`${app.reload}; true`));
+  t.deepEqual(shop.loads(), ['app one']);
+});
+
 for (const [title, rules, data] of [
   ['a changed reload', { app, dns: { ...dns, reload: 'touch hangs; sleep 1800', timeout: '30m' } }, configs],
   [

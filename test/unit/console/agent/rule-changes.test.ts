@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ruleChanges } from '../../../../console/agent/rule-changes.js';
+import { orphanedBy, ruleChanges } from '../../../../console/agent/rule-changes.js';
 import { rulesSchema } from '../../../../console/agent-rules/rule-schema.js';
 
 const rule = (file: string, more = {}) => ({ file: `/etc/${file}`, reload: 'true', ...more });
@@ -30,4 +30,20 @@ for (const [title, present, next, starting, replaced, leaving] of [
       former ? `${name} after ${former}` : changes.added.includes(name) ? `new ${name}` : name,
     );
     t.deepEqual([started, changes.replaced, changes.leaving], [starting, replaced, leaving]);
+  });
+
+for (const [title, types, configured, missing] of [
+  ['one of them is misspelt', 'main filez', 'main files', 'filez'],
+  ['all are misspelt', 'mein filez', 'main files', 'mein or filez'],
+  ['one moves on and one is misspelt', 'main2 filez', 'main main2 files', 'filez'],
+  ['one moves on', 'main files2', 'main files files2', undefined],
+  ['one moves on and an unused one comes', 'main files2 more', 'main files files2', undefined],
+  ['an unused one comes', 'main files more', 'main files', undefined],
+  ['an unused one is misspelt', 'main filez', 'main', undefined],
+  ['one is taken out', 'main', 'main files', undefined],
+] as const)
+  test(`a rule of several types is ${missing ? 'refused' : 'accepted'} if ${title}`, (t) => {
+    const rulesOf = (names: string) => rulesSchema.parse({ web: { ...web, types: names.split(' ') } });
+    const problem = orphanedBy(rulesOf('main files'), rulesOf(types), (type) => configured.split(' ').includes(type));
+    t.is(problem?.split('no config of ')[1], missing);
   });
