@@ -189,6 +189,10 @@ export class RunningRules {
       signal,
     );
 
+    // Whether the return has helped must not be judged by a check from before it.
+    for (const rule of isReturn ? Object.values(next.rules) : [])
+      if (programs.stateOf(firstType(rule))?.health?.healthy === false) await programs.checkHealth(firstType(rule));
+
     for (const { name, rule, files } of isReturn ? [] : reloading) {
       const state = programs.stateOf(firstType(rule));
       if (files.hasReloaded || !state?.isRunningConfig) continue;
