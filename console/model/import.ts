@@ -34,6 +34,7 @@ import {
 import { type ImportOutcome, runImport } from '../reconcile/run-import.js';
 import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
+import { isRulesConfig } from '../rollout/plan/delivered-rules.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
 import { standingOf, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
@@ -87,9 +88,9 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     await warnOfRollout(context, client, leader, source);
     const count = sumOf(plan.create);
     const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
-    // Of the other entities, only those with a private key concern a check.
+    // Of the other entities, only those with a private key or with rules concern a check.
     const holders = phasesOf(plan).flatMap((phase) => [
-      ...Iterator.from(phase).filter((each) => each.kind !== 'router' && holdsKey(each)),
+      ...Iterator.from(phase).filter((each) => each.kind !== 'router' && (holdsKey(each) || isRulesConfig(each))),
     ]);
     const isCopy = source.isWholeModel === true || source.isPart === true;
     const { routersTimeline } = source;
