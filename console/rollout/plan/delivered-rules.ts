@@ -1,7 +1,7 @@
 /** What a change of delivered rules means for each agent: which types it will handle, and which rules it would test. Pure. */
 
 import { reportOf, withExpectedRules } from '../../../messaging/rules/rollout/programs.js';
-import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { textsWithRouters } from '../../../messaging/rules/rollout/reports.js';
 import { allowsUnchecked, type Trial } from '../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import type { ModelChange } from '../../../messaging/rules/rollout-policy/failed-changes.js';
@@ -106,12 +106,5 @@ export function droppedByRules(change: ModelChange): readonly string[] {
       ].map((sentence) => ({ router, sentence }));
     });
   });
-  return Array.from(
-    Map.groupBy(found, ({ sentence }) => sentence),
-    ([sentence, all]) =>
-      `${sentence} (on ${namesText(
-        all.map(({ router }) => router),
-        all.length,
-      )})`,
-  );
+  return textsWithRouters(found, ({ sentence }) => sentence);
 }

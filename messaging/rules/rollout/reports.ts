@@ -189,6 +189,17 @@ export function namesText(ids: readonly string[], count: number): string {
   return someNames(ids, namedMax, { total: count });
 }
 
+/** Each distinct text once, as `TEXT (on ROUTERS)`. */
+export function textsWithRouters<Item extends { readonly router: string }>(
+  items: readonly Item[],
+  textOf: (item: Item) => string,
+): string[] {
+  return Array.from(Map.groupBy(items, textOf), ([text, all]) => {
+    const routers = all.map(({ router }) => router);
+    return `${text} (on ${namesText(routers, routers.length)})`;
+  });
+}
+
 function more(count: number): readonly string[] {
   return count > 0 ? [`and ${formatCount(count)} more`] : [];
 }

@@ -11,7 +11,7 @@ import type { Entity } from '../../wire/schemas/model.js';
 import { isSetIn } from '../model/labels.js';
 import { subjectsAmong } from '../rollout-policy/untried.js';
 import { type AppliedReport, programOf } from './programs.js';
-import { namesText } from './reports.js';
+import { namesText, textsWithRouters } from './reports.js';
 import { newDataByRouter } from './router-effects.js';
 
 const allowUncheckedTag = 'allow-unchecked';
@@ -139,14 +139,7 @@ export function uncheckedError(
 
 /** Names the rules, each with its routers. */
 export function uncheckedText(unchecked: readonly Pick<Trial, 'router' | 'type'>[]): string {
-  const rules = Array.from(
-    Map.groupBy(unchecked, ({ type }) => type),
-    ([type, all]) =>
-      `${type} (on ${namesText(
-        all.map(({ router }) => router),
-        all.length,
-      )})`,
-  );
+  const rules = textsWithRouters(unchecked, ({ type }) => type);
   const named = someNames(rules, 3);
   return `${rules.length > 1 ? `the rules for ${named} have` : `the rule for ${named} has`} no \`health\`, so a dead program would go unnoticed`;
 }
