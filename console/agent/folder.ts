@@ -34,6 +34,9 @@ export const setgidBit = 0o2000;
 export const isBelow = (folder: string, path: string): boolean =>
   path.startsWith(folder) && (path[folder.length] === sep || folder.endsWith(sep));
 
+export const overlaps = (one: string, other: string): boolean =>
+  one === other || isBelow(one, other) || isBelow(other, one);
+
 export const entryAt = (path: string) => tryOr(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
 
 /** Node has no `openat`, but Linux resolves this path to the open file itself. */

@@ -1,8 +1,9 @@
 /**
  * The agent applies a router's configs to any program, by writing files and running commands. `router.onConfig` decides
  * which data to apply and when to go back. The agent needs one rule for each program, from the local config file or from
- * a config that one of the site's signers has signed (delivered-rules.ts). Any other data from the model reaches a command only on standard input or in the files, and never in a command line or a
- * variable. It chooses a path only below a rule's folder.
+ * a config that one of the site's signers has signed (delivered-rules.ts). Any other data from the model reaches a command
+ * only on standard input or in the files, and never in a command line or a variable. It chooses a path only below a rule's
+ * folder.
  *
  * managed-files.ts takes the calls of one rule. change.ts lists the steps of a change, and draft.ts has those that the dry run
  * shares. site-files.ts keeps the record of the sets of files, and disk.ts makes the disk equal to one of them.
@@ -16,7 +17,7 @@ import { type ApplyRules, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { attributesWarning } from './attributes.js';
 import { DeliveredRules } from './delivered-rules.js';
 import { findNamespace } from './real-paths.js';
-import { type SiteRules, startingRules, type Verified } from './rules-record.js';
+import { localSetOf, type SiteRules, startingRules, type Verified } from './rules-record.js';
 import { type AgentOptions, RunningRules } from './running-rules.js';
 
 export class Agent {
@@ -28,18 +29,11 @@ export class Agent {
   static async open(site: SiteRules, options: AgentOptions): Promise<Agent> {
     const current = await startingRules(site, options.dataDirectory);
     // A delivered rule may need a user that the machine has lost. That must not keep the agent from getting its correction.
-    return (
-      tryOr(() => new Agent(site.local, options, site, current), undefined) ?? new Agent(site.local, options, site)
-    );
+    return tryOr(() => new Agent(site, options, current), undefined) ?? new Agent(site, options);
   }
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
-  constructor(
-    local: ApplyRules,
-    options: AgentOptions,
-    site: SiteRules = { local, ownPaths: [] },
-    current: Verified = { set: { rules: local, delivered: [] } },
-  ) {
+  constructor(site: SiteRules, options: AgentOptions, current: Verified = { set: localSetOf(site) }) {
     this.#site = site;
     this.#running = new RunningRules(current.set, options);
     this.#delivered = new DeliveredRules(site, this.#running, current, options);

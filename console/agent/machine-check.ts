@@ -8,7 +8,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ApplyRules, FileRule } from '../agent-rules/rule.js';
 import { idOf } from '../deploy/system.js';
 import { type FileVersion, permittedOwner, realPathOf, refuseUnmanageable } from './file-version.js';
-import { isBelow } from './folder.js';
+import { isBelow, overlaps } from './folder.js';
 
 /** The ids that a rule sets. */
 export type Owner = Partial<Pick<FileVersion, 'uid' | 'gid'>>;
@@ -40,14 +40,13 @@ export function checkFileRule(rule: string, { path, owner }: FileRule): Owner {
  */
 export function checkPaths(rules: ApplyRules, own: readonly string[]): void {
   const folders = Object.entries(rules).flatMap(([rule, { folder }]) => (folder ? { rule, ...folder } : []));
-  const overlap = (one: string, other: string): boolean => {
-    const [a, b] = [realPathOf(one), realPathOf(other)];
-    return a === b || isBelow(a, b) || isBelow(b, a) || isBelow(one, other);
-  };
+  const overlap = (one: string, other: string): boolean =>
+    overlaps(realPathOf(one), realPathOf(other)) || isBelow(one, other);
+  const realOwn = own.map((path) => ({ path, real: realPathOf(resolve(path)) }));
   for (const [rule, { files }] of Object.entries(rules))
     for (const { path } of files) {
       const real = realPathOf(path);
-      const mine = own.find((each) => real === realPathOf(resolve(each)) || isBelow(realPathOf(resolve(each)), real));
+      const mine = realOwn.find((each) => real === each.real || isBelow(each.real, real))?.path;
       if (mine === undefined) continue;
       const problem = mine === path ? 'belongs' : `leads to ${mine}, which belongs`;
       throw invalidKey(rule, 'file', `${path} ${problem} to the agent itself`, 'Name a file of the program.');

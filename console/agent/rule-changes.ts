@@ -1,7 +1,7 @@
 /** Compares the rules that an agent runs with the next ones. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf } from '../agent-rules/rule.js';
-import { isBelow } from './folder.js';
+import { isBelow, overlaps } from './folder.js';
 
 interface StartingRule {
   readonly name: string;
@@ -26,7 +26,7 @@ export interface RuleChanges {
 const shareType = (one: ApplyRule, other: ApplyRule): boolean =>
   typesOf(one).some((type) => typesOf(other).includes(type));
 const shareFile = (one: ApplyRule, other: ApplyRule): boolean =>
-  pathsOf(one).some((a) => pathsOf(other).some((b) => a === b || isBelow(a, b) || isBelow(b, a)));
+  pathsOf(one).some((a) => pathsOf(other).some((b) => overlaps(a, b)));
 
 /** The data of a folder may not name the files of other rules. */
 const claimedIn = ({ folder }: ApplyRule, rules: ApplyRules): ReadonlySet<string> =>
@@ -39,11 +39,13 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
     return hashOfRule(was) === hashOfRule(will) && isDeepStrictEqual(claimedIn(was, present), claimedIn(will, next));
   };
   const ending = Object.entries(present).filter(([name]) => !isKept(name));
-  const starting = Object.entries(next).flatMap(([name, rule]) => {
-    const [former] = ending.find(([, each]) => shareType(each, rule)) ?? ending.find(([each]) => each === name) ?? [];
-    const predecessors = ending.flatMap(([each, own]) => (each === former || shareFile(own, rule) ? each : []));
-    return isKept(name) ? [] : { name, rule, former, predecessors };
-  });
+  const starting = Object.entries(next)
+    .filter(([name]) => !isKept(name))
+    .map(([name, rule]) => {
+      const [former] = ending.find(([, each]) => shareType(each, rule)) ?? ending.find(([each]) => each === name) ?? [];
+      const predecessors = ending.flatMap(([each, own]) => (each === former || shareFile(own, rule) ? each : []));
+      return { name, rule, former, predecessors };
+    });
   const { replaced = [], leaving = [] } = Object.groupBy(ending, ([name, rule]) =>
     starting.some((each) => each.name === name || shareType(each.rule, rule) || shareFile(each.rule, rule))
       ? 'replaced'

@@ -41,6 +41,8 @@ export interface Verified {
   readonly set: RuleSet;
 }
 
+export const localSetOf = ({ local }: SiteRules): RuleSet => ({ rules: local, delivered: [] });
+
 const acceptedMax = 16;
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'quorate-rules.json');
 
@@ -76,7 +78,7 @@ export async function ruleSetOf(
   signed: SignedRules | undefined,
   record: RulesRecord,
 ): Promise<RuleSet> {
-  if (signed === undefined) return { rules: site.local, delivered: [] };
+  if (signed === undefined) return localSetOf(site);
   if (site.signers === undefined) throw withoutSigners();
   const id = idOfRules(signed);
   await verifySignature(signed, site.signers, record.accepted.find((each) => each.id === id)?.at);
@@ -103,7 +105,7 @@ export async function startingRules(
   const signed = runningIn(record);
   return ruleSetOf(site, signed, record).then(
     (set) => ({ id: signed && idOfRules(signed), set }),
-    (error: unknown) => ({ set: { rules: site.local, delivered: [] }, problem: reasonOf(error) }),
+    (error: unknown) => ({ set: localSetOf(site), problem: reasonOf(error) }),
   );
 }
 

@@ -102,7 +102,7 @@ test('the original of a rule that was renamed or deleted is kept, and named once
   const said: string[] = [];
   for (const _ of ['first start', 'second start']) {
     const agent = new Agent(
-      {},
+      { local: {}, ownPaths: [] },
       { routerId: 'edge', dataDirectory: at(''), env: {}, log: (_level, line) => said.push(line) },
     );
     agent.attach({ onConfig: () => t.fail() } as unknown as RouterClient);

@@ -54,6 +54,6 @@ export class AgentRouter extends RouterProcess {
           ? failure('the exporter is down')
           : success()
         : program.run(line, options);
-    new Agent(this.#rules, { routerId, dataDirectory, env: {}, log, shell }).attach(client);
+    new Agent({ local: this.#rules, ownPaths: [] }, { routerId, dataDirectory, env: {}, log, shell }).attach(client);
   }
 }

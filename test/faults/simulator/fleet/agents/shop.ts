@@ -31,6 +31,9 @@ export class Shop extends RouterProcess {
       const [type, command = ''] = line.split(' ');
       return programs.get(type as Team)?.run(command, options) ?? Promise.reject(new Error(line));
     };
-    new Agent(Object.fromEntries(rules), { routerId, dataDirectory, env: {}, log, shell }).attach(client);
+    new Agent(
+      { local: Object.fromEntries(rules), ownPaths: [] },
+      { routerId, dataDirectory, env: {}, log, shell },
+    ).attach(client);
   }
 }
