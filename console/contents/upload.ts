@@ -88,6 +88,9 @@ async function send(client: Client, hashes: readonly string[], { signal, onProgr
 /** The time for one request. It is enough for 50 kbit/s. */
 const slowLinkMs = 60_000;
 
+/** A member updates a row for each child, at a random place of its index. Only a single block may have more. */
+const childrenPerRequest = 256;
+
 function* requestsOf(hashes: readonly string[]): Generator<{ readonly blocks: string[]; readonly bytes: number }> {
   const empty = () => ({ blocks: [] as string[], packedBytes: 0, bytes: 0, children: 0 });
   let request = empty();
@@ -97,7 +100,7 @@ function* requestsOf(hashes: readonly string[]): Generator<{ readonly blocks: st
       request.blocks.length < transferLimits.blocks &&
       request.packedBytes + packed.length <= transferLimits.packedBytes &&
       request.bytes + bytes <= transferLimits.bytes &&
-      request.children + children <= transferLimits.children;
+      (request.children + children <= childrenPerRequest || request.blocks.length === 0);
     if (!fits) yield request;
     if (!fits) request = empty();
     request.blocks.push(Buffer.from(packed).toString('base64'));

@@ -14,7 +14,7 @@ export const transferLimits = {
   children: 2_048,
 } as const;
 
-export const hashesAskedMax = 1_000;
+export const hashesAskedMax = 500;
 
 /** Packed blocks in Base64. */
 export const packedBlocksSchema = z.array(z.string()).max(transferLimits.blocks);

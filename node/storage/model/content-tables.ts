@@ -31,13 +31,15 @@ const tablesSql = `
   );
   CREATE INDEX holds_by_age ON holds (holder, sequence)`;
 
+const pageBytes = 4096;
+
 export const hasContentTables = (database: Connection): boolean => tableNames(database).has('blocks');
 
 export class ContentTables implements ContentStore {
   readonly #database: Connection;
   #statements: ReturnType<typeof prepare> | undefined;
   #totalBytes: number | undefined;
-  /** The bytes that were inserted since the model was last committed. */
+  /** The bytes that the next commit of the model will write. Each changed row of `blocks` counts as a page. */
   gatheredBytes = 0;
 
   constructor(database: Connection) {
@@ -60,12 +62,13 @@ export class ContentTables implements ContentStore {
 
   insert(row: BlockRow, packed: Uint8Array): void {
     this.#totalBytes = this.totalBytes() + row.bytes;
-    this.gatheredBytes += packed.length;
+    this.gatheredBytes += packed.length + pageBytes;
     this.#statements ??= prepare(this.#database.exec(tablesSql));
     this.#statements.insert.run({ ...row, bodyId: this.#statements.insertBody.run(packed).lastInsertRowid });
   }
 
   use(hash: string, change: 1 | -1): void {
+    this.gatheredBytes += pageBytes;
     if (this.#statements?.use.run(change, hash).changes !== 1) throw new Error(`there is no block ${hash}`);
   }
 
