@@ -19,7 +19,7 @@ import type { JsonMap } from '../../messaging/wire/kinds/document.js';
 import { type ApplyRule, typesOf } from '../agent-rules/rule.js';
 import { signedRulesIn } from '../agent-rules/rules-config.js';
 import { ruleChanges } from './rule-changes.js';
-import { harmIn, type RulesTrial, trialOf, type WatchedProgram } from './rules-probation.js';
+import { chargedIn, harmIn, type RulesTrial, trialOf, type WatchedProgram } from './rules-probation.js';
 import {
   idOfRules,
   type RulesRecord,
@@ -57,6 +57,8 @@ export class DeliveredRules {
   /** Going back must not depend on a program that the failed rules may have broken. */
   #earlier: Verified | undefined;
   #watch: Watch | undefined;
+  /** Outlasts its probation, because a rollout may watch for longer. `isLoading` until the exchange has ended. */
+  #lastWatch: (Watch & { readonly isLoading?: true }) | undefined;
   #blocks: Blocks = noBlocks;
   #waiting: NodeJS.Timeout | undefined;
 
@@ -72,6 +74,7 @@ export class DeliveredRules {
     const [running, hasSigners] = [this.#running, this.#site.signers !== undefined];
     let programs: Programs;
     const changed = () => this.#changedTypes();
+    const charged = () => this.#chargedTypes(programs);
     return {
       applyTimeoutMs,
       apply: (data, call) => this.#apply(data, call, programs, router),
@@ -99,6 +102,9 @@ export class DeliveredRules {
           },
           get changed() {
             return hasSigners ? changed() : undefined;
+          },
+          get charged() {
+            return charged();
           },
         },
       },
@@ -143,6 +149,7 @@ export class DeliveredRules {
     const hasConfig = (rule: ApplyRule): boolean => dataOf(rule) !== null;
     const isReturn = reason !== 'change';
     const released = isReturn && trial?.id === this.#current.id ? added : [];
+    if (this.#lastWatch?.isLoading) this.#lastWatch = this.#watch;
     if (isTrial && next !== this.#current) {
       const changed = ruleChanges(this.#running.rules, next.set.rules).starting.flatMap(({ rule }) => typesOf(rule));
       const isStaged = programs.stateOf(rulesType)?.isStaged === true;
@@ -151,13 +158,16 @@ export class DeliveredRules {
       [trial, added] = [begun, await this.#running.addedBy(next.set.rules)];
     }
     await this.#save({ ...withRunning(this.#record, signed, Date.now()), trial, added });
-    const hasSameData = (type: string): boolean => this.#hasSameData(type, programs);
+    const hasSameData = (type: string): boolean => isDataSame(this.#watch, type, programs);
+    const watch = isTrial && trial?.id === id ? { trial, key: dataKeyOf(call.key) } : undefined;
+    if (watch) this.#lastWatch = { ...watch, data: new Map(), isLoading: true };
     let reloadFailure: string | undefined;
     if (next !== this.#current) {
       reloadFailure = await this.#running.exchange(next.set, {
         programs,
         signal,
         isReturn,
+        isTrial,
         released,
         hasConfig,
         hasSameData,
@@ -165,7 +175,7 @@ export class DeliveredRules {
       [this.#earlier, this.#current] = [this.#current, next];
       this.#options.log('info', `loaded the rules: ${describe(next.set)}`, { type: rulesType });
     }
-    if (isTrial && trial?.id === id) this.#watch = { trial, key: dataKeyOf(call.key), data: new Map(), reloadFailure };
+    if (watch) this.#lastWatch = this.#watch = { ...watch, data: new Map(), reloadFailure };
   }
 
   #checkHealth(programs: Programs): void {
@@ -173,14 +183,21 @@ export class DeliveredRules {
     const isRunning = watch?.trial.id === this.#current.id;
     if (!isRunning && watch?.key !== dataKeyOf(programs.stateOf(rulesType)?.wanted?.key ?? '')) this.#watch = undefined;
     if (watch === undefined || this.#watch === undefined || watch.trial.changed.length === 0) return;
-    const same = this.#watched(programs).filter(({ types: [type = ''] }) => this.#hasSameData(type, programs));
-    const harm = (isRunning ? watch.reloadFailure : undefined) ?? harmIn(watch.trial, same, isRunning);
+    const harm =
+      (isRunning ? watch.reloadFailure : undefined) ??
+      harmIn(watch.trial, this.#withSameData(watch, programs), isRunning);
     if (harm !== undefined) throw new Error(harm);
   }
 
-  #hasSameData(type: string, programs: Programs): boolean {
-    const key = programs.stateOf(type)?.wanted?.key;
-    return key === undefined || this.#watch?.data.getOrInsert(type, dataKeyOf(key)) === dataKeyOf(key);
+  #chargedTypes(programs: Programs): readonly string[] {
+    const watch = this.#lastWatch;
+    if (watch === undefined) return [];
+    const { trial, isLoading = false } = watch;
+    return chargedIn(trial, this.#withSameData(watch, programs), isLoading || trial.id === this.#current.id);
+  }
+
+  #withSameData(watch: Watch, programs: Programs): readonly WatchedProgram[] {
+    return this.#watched(programs).filter(({ types: [type = ''] }) => isDataSame(watch, type, programs));
   }
 
   #watched(programs: Programs): readonly WatchedProgram[] {
@@ -204,6 +221,11 @@ export class DeliveredRules {
       log('info', `cannot write to ${dataDirectory}: ${reasonOf(error)}`, { type: rulesType }),
     );
   }
+}
+
+function isDataSame(watch: Watch | undefined, type: string, programs: Programs): boolean {
+  const key = programs.stateOf(type)?.wanted?.key;
+  return key === undefined || watch?.data.getOrInsert(type, dataKeyOf(key)) === dataKeyOf(key);
 }
 
 const describe = ({ rules, delivered }: RuleSet): string =>

@@ -61,3 +61,15 @@ export function harmIn(trial: RulesTrial, programs: readonly WatchedProgram[], i
   });
   return harms[0];
 }
+
+/**
+ * The changed programs whose trouble counts against the rules rather than against their data, because the rules are newer.
+ * @param programs those that have got no other data since
+ * @param isRunning false after the agent has gone back, when only a program that has yet to recover counts
+ */
+export function chargedIn(trial: RulesTrial, programs: readonly WatchedProgram[], isRunning: boolean): string[] {
+  return programs
+    .filter(({ health, refusal }) => isRunning || (health?.healthy === false && refusal === undefined))
+    .flatMap(({ types }) => types)
+    .filter((type) => trial.changed.includes(type) && !trial.unhealthy.includes(type));
+}

@@ -36,6 +36,8 @@ interface Exchange {
   readonly signal: AbortSignal;
   /** Set if the agent goes back from rules that have failed. */
   readonly isReturn: boolean;
+  /** Set if the new rules are on probation. */
+  readonly isTrial: boolean;
   /** For a return: the rules that give their files back, because they have come with the failed ones. */
   readonly released: readonly string[];
   readonly hasConfig: (rule: ApplyRule) => boolean;
@@ -149,7 +151,7 @@ export class RunningRules {
    * reload that only its changed command has made necessary.
    */
   async exchange(next: RuleSet, exchange: Exchange): Promise<string | undefined> {
-    const { programs, signal, isReturn } = exchange;
+    const { programs, signal, isReturn, isTrial } = exchange;
     const [present, ended] = [this.rules, new Map(this.#managed)];
     const changes = ruleChanges(present, next.rules);
     const starting = changes.starting.map((each) => ({ ...each, files: this.#manage(each.name, each.rule) }));
@@ -183,7 +185,8 @@ export class RunningRules {
     this.#wayBack = isReturn ? undefined : { rules: present, checkpoints };
     if (isReturn) for (const { files } of reloading) await files.oweReload();
     signal.throwIfAborted();
-    for (const { name, rule, files } of starting) programs.start(rule.types, handlerFor(files), returning.get(name));
+    for (const { name, rule, files } of starting)
+      programs.start(rule.types, handlerFor(files), { from: returning.get(name), isTrial });
     await programs.settle(
       starting.map(({ rule }) => firstType(rule)),
       signal,

@@ -52,7 +52,8 @@ type RouterFields =
   | 'retries'
   | 'window'
   | 'rules'
-  | 'changedByRules';
+  | 'changedByRules'
+  | 'chargedToRules';
 
 /** A report as all other code reads it. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
@@ -69,7 +70,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
 
 export function readReport(applied: Applied): AppliedReport {
   const { position, rejected, rejectedCount, replaced, completeAfter, health, retries, drift, window } = applied;
-  const { rules, changedByRules } = applied;
+  const { rules, changedByRules, chargedToRules } = applied;
   return {
     position,
     rejected,
@@ -81,6 +82,7 @@ export function readReport(applied: Applied): AppliedReport {
     ...(window && { window }),
     ...(rules && { rules }),
     ...(changedByRules && { changedByRules }),
+    ...(chargedToRules && { chargedToRules }),
     programs: programsIn(applied),
     namesPrograms: applied.programs !== undefined,
     isAgent: applied.ignoresOtherTypes === true,

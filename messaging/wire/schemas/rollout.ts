@@ -173,6 +173,8 @@ export const appliedSchema = z.object({
    * last delivery has added or changed.
    */
   changedByRules: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /** The types whose rule is newer than their data. Their harm counts against the rollout that has delivered the rules. */
+  chargedToRules: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

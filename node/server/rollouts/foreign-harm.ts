@@ -4,6 +4,7 @@
  */
 
 import { activePrograms, type ProgramReport, withoutPrograms } from '../../../messaging/rules/rollout/programs.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import { isUnfinished, type StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/presence/router-views.js';
 import { conditionsIn, programKeyOf } from './router-state.js';
@@ -15,10 +16,14 @@ export interface Neighbour {
   readonly typesOn: (router: string) => ReadonlySet<string> | undefined;
 }
 
-/** `harmed` has the routers whose harm is unresolved, each with the title of the rollout that has done it. */
+/**
+ * `harmed` has the routers whose harm is unresolved, each with the title of the rollout that has done it.
+ * @param getsRules whether the judged rollout delivers rules to a router
+ */
 export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied' | 'presence'>>(
   all: readonly Report[],
   neighbours: readonly Neighbour[],
+  getsRules: (router: string) => boolean = () => false,
 ): { readonly reports: readonly Report[]; readonly harmed: ReadonlyMap<string, string> } {
   const harmed = new Map<string, string>();
   const reports = neighbours.reduce((before, { rollout, typesOn }) => {
@@ -26,9 +31,14 @@ export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied
     return before.map((report) => {
       const { id, applied, presence } = report;
       if (!applied?.namesPrograms || (applied.health?.healthy !== false && applied.rejectedCount === 0)) return report;
+      // A rollout of rules may share a program with one of data. The site says which of them came last.
+      const hasChanged = (type: string): boolean => {
+        const isCharged = applied.chargedToRules?.includes(type) === true;
+        if (isCharged && getsRules(id)) return false;
+        return typesOn(id)?.has(type) || (isCharged && typesOn(id)?.has(rulesType) === true);
+      };
       const ill = activePrograms(applied).filter(
-        ({ types, health, rejected }) =>
-          (health?.healthy === false || rejected.length > 0) && types.some((type) => typesOn(id)?.has(type)),
+        ({ types, health, rejected }) => (health?.healthy === false || rejected.length > 0) && types.some(hasChanged),
       );
       const faults = conditionOf(id).programFaults;
       const isNew = (program: ProgramReport): boolean => {

@@ -6,7 +6,7 @@ import { afterWrites } from '../../../messaging/rules/rollout-policy/pending-wri
 import { subjectsAmong } from '../../../messaging/rules/rollout-policy/untried.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { nthRequestId } from '../../../messaging/wire/identifiers.js';
-import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
+import { configIdsOf, nextOfConfig, rulesType, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { type Windows, windowsOf } from '../../../messaging/wire/kinds/window.js';
 import { patchFor } from '../../../messaging/wire/model/changed-configs.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
@@ -47,6 +47,8 @@ export interface Participants {
   /** The routers of the current stage that an operator has revoked, retired or reassigned. */
   readonly withdrawn: readonly string[];
 }
+
+export const getsRules = ({ configs }: Participant): boolean => configs.some(({ type }) => type === rulesType);
 
 /** Leaves out withdrawn routers, and those that the rollout disables, which go offline without being lost. */
 export function participantsOf(given: Stage, isInService: (router: string) => boolean): Participants {

@@ -12,7 +12,7 @@ import { earlyRouters, hasStagePassed } from '../../../messaging/wire/schemas/st
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 import { silentWithoutChange } from './cut-off.js';
-import type { Participant, Participants, Stage } from './participants.js';
+import { getsRules, type Participant, type Participants, type Stage } from './participants.js';
 import { isIllWithoutChange, type JudgedProgram, newIllnessOf, programsOf, worstOf } from './program-state.js';
 import { conditionsIn, isReady, type RouterReport, stateOf } from './router-state.js';
 import type { GivenRouter, LaterRouter, StageFacts } from './stage-state.js';
@@ -266,8 +266,6 @@ export function factsOf(
     roundSize: Math.min(sizeOf(1), sizeOf(stage), untriedMax),
   };
 }
-
-const getsRules = ({ configs }: Participant): boolean => configs.some(({ type }) => type === rulesType);
 
 const subjectsOf = (configs: Participant['configs']): readonly string[] => configs.flatMap(({ subjects }) => subjects);
 

@@ -29,7 +29,7 @@ import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
 import { type Neighbour, withoutForeignHarm } from './foreign-harm.js';
 import type { JudgedStage } from './next-step.js';
-import { originalsIn, type Participants, participantsOf, type Stage } from './participants.js';
+import { getsRules, originalsIn, type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { returnStateOf } from './replacement.js';
 import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
@@ -99,7 +99,10 @@ export class StageJudge {
     if (this.#participants?.key !== key)
       this.#participants = { key, value: participantsOf(stage, reports.isInService) };
     const participants = this.#participants.value;
-    const own = withoutForeignHarm(this.reportsOn(leading, rollout, plan), neighbours);
+    const ruled = new Set(
+      participants.routers.flatMap((each) => (each.stage <= rollout.stage && getsRules(each) ? each.id : [])),
+    );
+    const own = withoutForeignHarm(this.reportsOn(leading, rollout, plan), neighbours, (id) => ruled.has(id));
     const { judged, awaited, unheard } = judgeStage(stage, participants, watch, {
       position,
       verdictOf,

@@ -9,6 +9,7 @@ import { hasKeygen } from '../../support/signers.js';
 import { drawn } from '../../support/texts.js';
 import {
   type Commit,
+  closedWindow,
   onSite,
   outputText,
   rendering,
@@ -363,8 +364,7 @@ test('a disabled site stops its programs by the delivered rules, and starts them
 });
 
 test('rules wait for the window, and with --now they bring their programs forward', async (t) => {
-  const hour = (offset: number) => `${String((new Date().getUTCHours() + offset) % 24).padStart(2, '0')}:00`;
-  const window = `${hour(6)}-${hour(8)} UTC`;
+  const window = closedWindow();
   const shop = await startShop(t, { rules: { app, dns }, configs, window });
   await shop.passes({
     rules: { app: { ...app, ...rendering('night') }, dns },

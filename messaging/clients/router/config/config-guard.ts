@@ -34,6 +34,7 @@ export interface ConfigGuardOptions {
   readonly askAboutUndo: (position: Position, types?: readonly string[]) => Promise<UndoAnswer | undefined>;
   readonly window?: Pick<WindowKeeper, 'opensAt'>;
   readonly awaitsRules?: () => boolean;
+  readonly isRuleOnTrial?: boolean | undefined;
   /** Called after each look at the files, with the drift before it and after it. */
   readonly onDrift?: (known: readonly string[], found: readonly string[]) => void;
   readonly settle: (key: string, outcome: Outcome) => void;
@@ -254,7 +255,8 @@ export class ConfigGuard {
       const result = await this.#call(this.#state);
       const isUndoAutomatic =
         result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo())?.automatic);
-      const context = { ...this.#context(), awaitsRules: this.#options.awaitsRules?.() };
+      const { awaitsRules, isRuleOnTrial } = this.#options;
+      const context = { ...this.#context(), awaitsRules: awaitsRules?.(), isRuleOnTrial };
       const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, context);
       this.#enter(state);
       await this.#save();

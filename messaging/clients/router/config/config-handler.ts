@@ -110,6 +110,8 @@ export interface Supervisor {
   readonly probationMs: number;
   /** See `changedByRules` in the report. */
   readonly changed: readonly string[] | undefined;
+  /** See `chargedToRules` in the report. */
+  readonly charged: readonly string[];
 }
 
 export interface ProgramState {
@@ -128,17 +130,21 @@ export interface ProgramState {
 /** The data that a program runs and may go back to. */
 export type Checkpoint = Readonly<Pick<ConfigRecord, 'good' | 'latest' | 'unverified'>>;
 
+interface StartOptions {
+  /** Where the handler begins. Without that, it takes its data outside the window too. */
+  readonly from: Checkpoint | undefined;
+  /** Set if its rule is on probation: see `isRuleOnTrial` in the guard's context. */
+  readonly isTrial: boolean;
+}
+
 /**
  * The other handlers of a router, each named by one of its types. Only one change is tried at a time, so they do not run during
  * a call of the supervisor unless it asks for that.
  */
 export interface Programs {
   stateOf(type: string): ProgramState | undefined;
-  /**
-   * Adds a handler, or replaces the one with the same types. It tries rejected data again.
-   * @param from where it begins. Without that, it takes its data outside the window too.
-   */
-  start(types: ConfigTypes, handler: RenderingHandler, from?: Checkpoint): void;
+  /** Adds a handler, or replaces the one with the same types. It tries rejected data again. */
+  start(types: ConfigTypes, handler: RenderingHandler, options: StartOptions): void;
   /** @param from what a later handler of these types begins with */
   remove(type: string, from?: Checkpoint): void;
   /** Suspends a handler, and removes it after that time. If its configs are gone by then, it first follows that. */

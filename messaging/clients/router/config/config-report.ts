@@ -53,9 +53,7 @@ export function reportOn(
   );
   const heldUp = all.flatMap(([types, { guard }]) => (guard?.reportsHeldUpCheck() === true ? types : []));
   const rules = all.flatMap(([, { calls }]) => calls.rendering?.reportedRule ?? []);
-  const [changed] = all.flatMap(([, { calls }]) =>
-    calls.rendering?.supervisor ? [calls.rendering.supervisor.changed] : [],
-  );
+  const { changed, charged = [] } = all.flatMap(([, { calls }]) => calls.rendering?.supervisor ?? [])[0] ?? {};
   const isAgent = all.some(([, { calls }]) => calls.rendering);
   const uncheckedTypes = all.flatMap(([types, { calls }]) => (calls.hasHealthCheck ? [] : types));
   const checked = healthOfRules(
@@ -86,6 +84,7 @@ export function reportOn(
     ...(isAgent && checked.health?.healthy === false && { retries }),
     ...((rules.length > 0 || changed) && { rules }),
     ...(changed && { changedByRules: [...changed] }),
+    ...(charged.length > 0 && { chargedToRules: [...charged] }),
     ...(unchanged.length > 0 && { unchanged }),
     ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
     ...(drift.length > 0 && {

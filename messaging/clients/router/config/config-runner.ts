@@ -60,6 +60,7 @@ interface Handled extends Reported {
   readonly notices: RuleNotices | undefined;
   guard?: ConfigGuard;
   begun?: Promise<void>;
+  isRuleOnTrial?: boolean;
   /** Undefined until the model is known. */
   hasConfig?: boolean;
   /** Set while the handler is retired: see {@link Programs.retire}. */
@@ -158,11 +159,12 @@ export class ConfigRunner {
       const entry = this.#entryOf(type);
       return entry && stateOf(entry[1], this.#store.recordOf(entry[0]));
     },
-    start: (types, handler, from) => {
+    start: (types, handler, { from, isTrial }) => {
       const [key = types, former] = this.#handled.entries().find(([each]) => isDeepStrictEqual(each, types)) ?? [];
       if (former) this.#remove(key, former);
       const prepare = () => Object.assign(this.#store.recordOf(key), { failures: [] }, from);
       const handled = this.#start(key, handler, former?.versions, prepare);
+      handled.isRuleOnTrial = isTrial;
       if (from === undefined) handled.begun = handled.begun?.then(() => handled.guard?.hurry());
     },
     remove: (type, from) => {
@@ -259,6 +261,7 @@ export class ConfigRunner {
       probe,
       askAboutUndo: (position, types = [type].flat()) => this.#options.askAboutUndo({ types: [...types], position }),
       window: this.window,
+      isRuleOnTrial: handled.isRuleOnTrial,
       awaitsRules: () => this.#handled.get(rulesType)?.guard?.isDue === true,
       onDrift: (known, found) => handled.notices?.noteDrift(known, found),
       settle: (key, outcome) => versions.settle(key, outcome),

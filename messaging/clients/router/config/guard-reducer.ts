@@ -282,8 +282,8 @@ function beginTrial(
   if (cause === 'cut-off' && !hasContact)
     return withAttempt(state, content.key, { atMs: nowMs + times.contactTimeoutMs });
   const good = state.record.good ?? noConfig;
-  const wasHealthy =
-    health?.healthy !== false || (isResumed && good.data !== null && content.key !== state.record.unverified);
+  const hasPassedBefore = isResumed && good.data !== null && content.key !== state.record.unverified;
+  const wasHealthy = !(isResumed && context.isRuleOnTrial) && (health?.healthy !== false || hasPassedBefore);
   const mayHaveHarmed = wasTriedWhileHealthy(state, content.key);
   const parts = changedKeysByType(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
   const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };

@@ -125,6 +125,8 @@ export interface GuardContext extends HandlerTraits {
   readonly opensInMs?: number;
   /** Set while new rules wait to be loaded. Data that has come with them is not tried under the earlier ones. */
   readonly awaitsRules?: boolean | undefined;
+  /** Set if the handler has begun with a rule that is on probation. Failing health takes that back, and not the data that it has found. */
+  readonly isRuleOnTrial?: boolean | undefined;
   /** From 0 to below 1. */
   readonly random: number;
 }

@@ -34,6 +34,9 @@ export const rendering = (word: string) => ({ field: undefined, render: `printf 
 
 export const textOfRules = (rules: Rules): string => stringify({ router: { apply: rules } });
 
+const hour = (offset: number) => `${String((new Date().getUTCHours() + offset) % 24).padStart(2, '0')}:00`;
+export const closedWindow = (): string => `${hour(6)}-${hour(8)} UTC`;
+
 export interface Commit {
   /** A text is delivered as it is. */
   readonly rules?: Rules | string;
@@ -43,6 +46,8 @@ export interface Commit {
   /** The selector of a config, if it is not `all`. */
   readonly routers?: Readonly<Record<string, string>>;
   readonly window?: string;
+  /** The sites that have the window, if not all do. */
+  readonly windowed?: readonly string[];
 }
 
 interface Test {
@@ -75,7 +80,7 @@ export async function startRuledSites(t: Test, ids: readonly string[]) {
     return agent;
   }
 
-  function write({ rules, signature, configs = {}, routers = {}, window }: Commit): string {
+  function write({ rules, signature, configs = {}, routers = {}, window, windowed = ids }: Commit): string {
     const text = typeof rules === 'string' ? rules : textOfRules(rules ?? {});
     writeFileSync(path.join(here, 'rules.yaml'), text);
     writeFileSync(path.join(here, 'rules.yaml.sig'), signature ?? signer.sign(text));
@@ -90,7 +95,10 @@ export async function startRuledSites(t: Test, ids: readonly string[]) {
         `- { kind: configType, name: ${name}, spec: { schema: {} } }`,
         config(name, name, JSON.stringify({ text: value })),
       ]),
-      ...ids.map((id) => `- ${JSON.stringify({ kind: 'router', name: id, tags: { shop: id }, spec: { window } })}`),
+      ...ids.map(
+        (id) =>
+          `- ${JSON.stringify({ kind: 'router', name: id, tags: { shop: id }, spec: { window: windowed.includes(id) ? window : undefined } })}`,
+      ),
     ];
     writeFileSync(path.join(here, 'fleet.yaml'), lines.reverse().join('\n'));
     return here;

@@ -1,10 +1,11 @@
 import test from 'ava';
-import { harmIn, trialOf, type WatchedProgram } from '../../../../console/agent/rules-probation.js';
+import { chargedIn, harmIn, trialOf, type WatchedProgram } from '../../../../console/agent/rules-probation.js';
 
 const states = {
   well: {},
   ill: { health: { healthy: false, reason: 'ill' } },
   refusing: { refusal: 'refused' },
+  illAndRefusing: { health: { healthy: false, reason: 'ill' }, refusal: 'refused' },
   idle: { hasConfig: false, isRunningConfig: false, health: { healthy: false, reason: 'off' } },
 } as const;
 type State = keyof typeof states;
@@ -75,3 +76,20 @@ for (const [title, { before, after, harm, isStaged = false, hasGoneBack, earlier
     const trial = trialOf({ ...arrival, id: 'id', programs: programsOf(before), last });
     t.is(harmIn(trial, programsOf(after), !hasGoneBack), harm && `the rule ${harm}`);
   });
+
+test('a changed program is charged to the rules while they run, and afterwards until it has recovered', (t) => {
+  for (const [before, after, isRunning, isCharged] of [
+    ['well', 'well', true, true],
+    ['well', 'ill', true, true],
+    ['well', 'refusing', true, true],
+    ['ill', 'ill', true, false],
+    ['well', 'ill', false, true],
+    ['well', 'well', false, false],
+    ['well', 'illAndRefusing', false, false],
+  ] as const) {
+    const programs = programsOf({ web: before, dns: 'well' });
+    const trial = trialOf({ id: 'id', changed: ['web'], isStaged: false, last: undefined, programs });
+    const charged = chargedIn(trial, programsOf({ web: after, dns: 'ill' }), isRunning);
+    t.deepEqual(charged, isCharged ? ['web'] : [], `${before}, ${after}, ${isRunning}`);
+  }
+});

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { healthOfRules } from '../../../../../messaging/clients/router/config/rule-health.js';
 import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
+import { rulesType } from '../../../../../messaging/wire/kinds/config.js';
 import type { StagedRollout } from '../../../../../messaging/wire/schemas/stages.js';
 import { mayHaveHarmed, withoutForeignHarm } from '../../../../../node/server/rollouts/foreign-harm.js';
 import { firstStage, written } from '../../../../support/reports.js';
@@ -11,21 +12,31 @@ interface Given {
   readonly rejects?: string;
   /** The record of the other rollout, which changes `dns`. */
   readonly other?: Partial<StagedRollout>;
+  /** Which rollout delivers rules, and the program whose rule is newer than its data. */
+  readonly rules?: readonly ['own' | 'other', string?];
   readonly isAhead?: boolean;
   readonly isOffline?: boolean;
 }
 
-function outcomeOf({ ill, rejects, other, isAhead, isOffline }: Given): string {
+function outcomeOf({ ill, rejects, other, rules: delivery, isAhead, isOffline }: Given): string {
+  const [ruling, charged] = delivery ?? [];
   const rejected = rejects ? [{ kind: 'config', id: rejects, version: 2, reason: 'bad' }] : [];
   const rules = ['web', 'dns'].map((type) => ({
     ...{ types: [type], isIdle: false, health: { healthy: type !== ill } },
     rejects: type === rejects ? [type] : [],
   }));
-  const applied = readReport({ position: written, rejected, rejectedCount: rejected.length, ...healthOfRules(rules) });
+  const applied = readReport({
+    position: written,
+    rejected,
+    rejectedCount: rejected.length,
+    ...healthOfRules(rules),
+    ...(charged && { chargedToRules: [charged] }),
+  });
   const rollout = { ...firstStage, programFaults: [], ...other };
   const { reports, harmed } = withoutForeignHarm(
     [{ id: 'a', applied, presence: isOffline ? 'offline' : 'online' }],
-    [{ rollout, typesOn: () => (isAhead ? undefined : new Set(['dns'])) }],
+    [{ rollout, typesOn: () => (isAhead ? undefined : new Set([ruling === 'other' ? rulesType : 'dns'])) }],
+    () => ruling === 'own',
   );
   const isOwn = reports.some(({ applied }) => applied.health?.healthy === false || applied.rejectedCount > 0);
   return isOwn ? 'counts' : harmed.has('a') ? 'holds' : 'passes';
@@ -54,6 +65,13 @@ const table: readonly [title: string, Given, outcome: string][] = [
     { ill: 'dns', other: { excused: [{ router: 'a' }] } },
     'passes',
   ],
+  [
+    'a program that the other rollout has given a rule holds the stage',
+    { ill: 'web', rules: ['other', 'web'] },
+    'holds',
+  ],
+  ['it counts once it has newer data', { ill: 'web', rules: ['other'] }, 'counts'],
+  ['its own rule counts, although the other rollout gave the data', { ill: 'dns', rules: ['own', 'dns'] }, 'counts'],
   ['nor does the last report of an offline router', { ill: 'dns', isOffline: true }, 'passes'],
 ];
 for (const [title, given, outcome] of table) test(title, (t) => t.is(outcomeOf(given), outcome));
