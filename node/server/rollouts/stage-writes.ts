@@ -259,8 +259,12 @@ export class StageWrites {
   }
 
   #rulesConfigs(): ReadonlySet<string> {
-    const shared = this.#plan.writes.flatMap(({ id, shared }) => (shared && this.#deps.model.get('config', id)) || []);
-    return new Set(shared.flatMap((config) => (typeOfConfig(config) === rulesType ? config.id : [])));
+    // The plan does not name the types, and reading every shared config would be slow.
+    const signed = this.#plan.writes.filter(
+      ({ shared, patch }) => shared && isJsonMap(patch.spec?.['data']) && 'signature' in patch.spec['data'],
+    );
+    const configs = signed.flatMap(({ id }) => this.#deps.model.get('config', id) ?? []);
+    return new Set(configs.flatMap((config) => (typeOfConfig(config) === rulesType ? config.id : [])));
   }
 
   /** Gives the new data of each shared config to its routers in the stages so far. */
