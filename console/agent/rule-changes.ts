@@ -84,3 +84,25 @@ export function orphanedBy(
   );
   return problems[0];
 }
+
+/**
+ * Names a rule that changes both its name and its files. Only a rule that keeps its name takes its former files away, so the
+ * program would go on with those, and pass its health check, while its data goes elsewhere.
+ */
+export function strandedBy(
+  present: ApplyRules,
+  next: ApplyRules,
+  hasConfig: (type: string) => boolean,
+): string | undefined {
+  const claimed = Object.values(next).flatMap(pathsOf);
+  const problems = ruleChanges(present, next).starting.flatMap(({ name, former = name }) => {
+    const own = Object.hasOwn(next, former) ? undefined : present[former];
+    if (own === undefined || !typesOf(own).some(hasConfig)) return [];
+    return pathsOf(own)
+      .filter((path) => !claimed.some((each) => each === path || isBelow(each, path)))
+      .map(
+        (path) => `the rule ${former} is renamed to ${name}, and no longer names ${path}; make one change at a time`,
+      );
+  });
+  return problems[0];
+}

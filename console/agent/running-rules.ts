@@ -19,7 +19,7 @@ import { tidyFormerRules } from './former-rules.js';
 import { handlerFor } from './handler.js';
 import { ManagedFiles } from './managed-files.js';
 import { mapValues, readRecord } from './record.js';
-import { orphanedBy, ruleChanges } from './rule-changes.js';
+import { orphanedBy, ruleChanges, strandedBy } from './rule-changes.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
@@ -131,8 +131,9 @@ export class RunningRules {
     { dataOf, excused }: { dataOf: (rule: Pick<ApplyRule, 'types'>) => JsonMap | null; excused: readonly string[] },
     call: { blocks: Blocks; signal: AbortSignal },
   ) {
-    const orphaned = orphanedBy(this.rules, next, (types) => dataOf({ types }) !== null);
-    if (orphaned !== undefined) throw new StepError(orphaned, 'render');
+    const hasConfig = (types: string): boolean => dataOf({ types }) !== null;
+    const slip = orphanedBy(this.rules, next, hasConfig) ?? strandedBy(this.rules, next, hasConfig);
+    if (slip !== undefined) throw new StepError(slip, 'render');
     for (const { name, rule, former } of ruleChanges(this.rules, next).starting) {
       this.#manage(name, rule);
       const data = dataOf(rule);

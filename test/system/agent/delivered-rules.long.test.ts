@@ -276,6 +276,18 @@ test('a slip in a name or a type takes no files away, and a program moves to ano
   t.deepEqual(shop.loads(), ['app second']);
 });
 
+test('a rule changes its name and its file one after the other, and never both at once', async (t) => {
+  const shop = await startShop(t);
+  const renamed = (file: string) => ({
+    rules: { web: { ...app, types: ['app'], field: 'app.text', file: onSite(file) }, dns },
+    configs,
+  });
+  await shop.fails(renamed('apq.conf'), /the rule app is renamed to web, and no longer names \S+app\.conf/);
+  await shop.passes(renamed('app.conf'));
+  await shop.passes(renamed('apq.conf'));
+  t.deepEqual(['app.conf', 'apq.conf'].map(shop.file), [undefined, 'one']);
+});
+
 test('a slip in one of several types takes no files away', async (t) => {
   const both = (type: string) =>
     ruleOf('app', {

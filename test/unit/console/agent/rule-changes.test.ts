@@ -1,6 +1,8 @@
 import test from 'ava';
-import { orphanedBy, ruleChanges } from '../../../../console/agent/rule-changes.js';
+import * as fc from 'fast-check';
+import { orphanedBy, ruleChanges, strandedBy } from '../../../../console/agent/rule-changes.js';
 import { rulesSchema } from '../../../../console/agent-rules/rule-schema.js';
+import { drawn } from '../../../support/texts.js';
 
 const rule = (file: string, more = {}) => ({ file: `/etc/${file}`, reload: 'true', ...more });
 const folder = { folder: '/etc/web', field: 'files', reload: 'true' };
@@ -47,3 +49,46 @@ for (const [title, types, configured, missing] of [
     const problem = orphanedBy(rulesOf('main files'), rulesOf(types), (type) => configured.split(' ').includes(type));
     t.is(problem?.split('no config of ')[1], missing);
   });
+
+test('rules that pass leave each file of a running program to a rule with a config, or to its own rule or none', async (t) => {
+  const three = (...values: string[]) => fc.shuffledSubarray(values, { minLength: 3, maxLength: 3 });
+  const sets = fc
+    .tuple(
+      three('a', 'b', 'c', 'd'),
+      three('w', 'x', 'y', 'z'),
+      three('1', '2', '3', '4'),
+      fc.integer({ min: 1, max: 3 }),
+    )
+    .map(([names, types, files, count]) =>
+      names.slice(0, count).map((name, at) => ({ name, type: types[at] ?? '', file: files[at] ?? '' })),
+    );
+  const seen = new Set<string>();
+  const property = fc.property(sets, sets, fc.subarray(['w', 'x', 'y', 'z']), (present, next, configured) => {
+    const [was, will] = [present, next].map((set) =>
+      rulesSchema.parse(Object.fromEntries(set.map(({ name, type, file }) => [name, rule(file, { types: [type] })]))),
+    );
+    const hasConfig = (type: string) => configured.includes(type);
+    const running = present.filter(({ type }) => hasConfig(type));
+    const isOrphaned = running.some((own) =>
+      next.some((each) => (each.file === own.file || each.name === own.name) && !hasConfig(each.type)),
+    );
+    const isStranded = running.some(
+      (own) =>
+        next.some(({ type }) => type === own.type) &&
+        !next.some((each) => each.name === own.name || each.file === own.file),
+    );
+    t.is(
+      orphanedBy(was ?? {}, will ?? {}, hasConfig) !== undefined,
+      isOrphaned,
+      JSON.stringify({ present, next, configured }),
+    );
+    t.is(
+      strandedBy(was ?? {}, will ?? {}, hasConfig) !== undefined,
+      isStranded,
+      JSON.stringify({ present, next, configured }),
+    );
+    seen.add(`${isOrphaned} ${isStranded}`);
+  });
+  await fc.assert(property, drawn(1_000));
+  t.is(seen.size, 4);
+});
