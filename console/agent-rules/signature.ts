@@ -45,8 +45,15 @@ export async function checkSignature(signed: SignedRules): Promise<string> {
   const check = (rules: Buffer) => keygen(['check-novalidate', '-n', namespace], { ...signed, rules });
   const { isOk, output, said } = await check(signed.rules);
   if (isOk) return /SHA256:\S+/.exec(output)?.[0] ?? 'an unknown key';
-  const withoutReturns = Buffer.from(signed.rules.toString('latin1').replaceAll('\r\n', '\n'), 'latin1');
-  if (!withoutReturns.equals(signed.rules) && (await check(withoutReturns)).isOk)
+  const fitsWith = async (ending: string): Promise<boolean> =>
+    (await check(Buffer.from(signed.rules.toString('latin1').replaceAll(/\r?\n/g, ending), 'latin1'))).isOk;
+  if (await fitsWith('\r\n'))
+    throw new QuorateError(
+      'check-failed',
+      'the rules were signed with the line endings of Windows, and have others now',
+      `Git or a pipe of PowerShell has converted them. Add the line \`rules.yaml -text\` to .gitattributes, delete rules.yaml.sig, and sign without a pipe: \`ssh-keygen -Y sign -n ${namespace} -f KEY rules.yaml\`.`,
+    );
+  if (await fitsWith('\n'))
     throw new QuorateError(
       'check-failed',
       'the rules were signed with other line endings than they have now',

@@ -1,4 +1,5 @@
 /** Words the verdict on a command: why it has failed, with a remedy for each cause, and what it names without failing. */
+
 import {
   type Fault,
   type FaultCause,
@@ -7,6 +8,7 @@ import {
 } from '../../../messaging/rules/rollout/command-verdict.js';
 import { heldRemedy, isHeld, namesText, reasonsText } from '../../../messaging/rules/rollout/reports.js';
 import { byText, exactDuration, plural } from '../../../messaging/util/words.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import { runningName, shortfallText } from '../../presentation/running-configs.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
@@ -177,7 +179,7 @@ function notCurrentTexts(configs: readonly RouterConfig[]): readonly string[] {
 
 /** The changed configs that gave every agent the same files as before. */
 function unreadConfigs(configs: readonly RouterConfig[]): readonly string[] {
-  const own = configs.filter(({ isOwn }) => isOwn);
+  const own = configs.filter(({ isOwn, row }) => isOwn && row.type !== rulesType);
   return [...Map.groupBy(own, ({ row }) => runningName(row))].flatMap(([name, same]) =>
     same.every(({ row }) => row.unchanged) ? name : [],
   );

@@ -20,17 +20,20 @@ import { knownBlocks } from '../../contents/known.js';
 export const isRulesConfig = (entity: Pick<Entity, 'kind' | 'spec'>): boolean =>
   entity.kind === 'config' && typeOfConfig(entity) === rulesType;
 
-/** Rules that cannot be read are refused by a check of the write. */
-const rulesOf = memoized(({ spec }: Entity) => {
-  const rules = tryOr(() => parseRules(fileOfField(spec['data'], 'rules', knownBlocks)), {});
-  return Object.entries(rules).map(([name, rule]) => ({
+/** False for rules that cannot be read, which a check of the write refuses. */
+const parsed = memoized(({ spec }: Entity) =>
+  tryOr(() => parseRules(fileOfField(spec['data'], 'rules', knownBlocks)), false as const),
+);
+
+const rulesOf = memoized((config: Entity) =>
+  Object.entries(parsed(config) || {}).map(([name, rule]) => ({
     name,
     hash: hashOfRule(rule),
     types: typesOf(rule),
     hasCheck: rule.health !== undefined,
     paths: pathsOf(rule),
-  }));
-});
+  })),
+);
 
 const dataOf = memoized(({ spec }: Entity) => canonicalJson(spec['data']));
 
@@ -91,7 +94,7 @@ export function droppedByRules(change: ModelChange): readonly string[] {
   const [had, has] = [configsIn(change.before), configsIn(change.after)];
   const found = [...configs].flatMap(([router, config]) => {
     const [earlier, next] = [had(router, rulesType), rulesOf(config)];
-    return (earlier ? rulesOf(earlier) : []).flatMap(({ name, types, paths }) => {
+    return (earlier && parsed(config) ? rulesOf(earlier) : []).flatMap(({ name, types, paths }) => {
       const kept = types.filter((type) => has(router, type));
       const unruled = kept.filter((type) => !next.some((each) => each.types.includes(type)));
       const isContinued = kept.length > unruled.length;

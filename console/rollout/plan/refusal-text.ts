@@ -53,7 +53,7 @@ export function stopRemedy(
     policy && enforced(policy)
       ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
       : 'with `--stages none`';
-  return `If files are missing, apply the whole folder. If the routers move to another config type, give them a rule for it first. If the stop is intended, do it separately, ${how}.`;
+  return `If files are missing, apply the whole folder. If the routers move to another config type, add its config and its rule first, and remove the former config afterwards. If the stop is intended, do it separately, ${how}.`;
 }
 
 /**

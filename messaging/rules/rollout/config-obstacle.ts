@@ -1,4 +1,5 @@
 /** The facts in a router's report that keep it from running a config, whatever position it has reached. Pure. */
+import { rulesType } from '../../wire/kinds/config.js';
 import type { ConfigCause } from '../../wire/schemas/running-configs.js';
 import { type AppliedReport, programOf } from './programs.js';
 
@@ -11,6 +12,8 @@ export interface Obstacle {
 export function obstacleOf(report: AppliedReport | undefined, type: string, config?: string): Obstacle | undefined {
   if (report === undefined) return { cause: 'no-handler', reason: 'no rule or handler' };
   const program = programOf(report, type);
+  if (program === undefined && programOf(report, rulesType)?.waiting)
+    return { cause: 'pending', reason: 'new rules wait for the window' };
   if (program === undefined && report.isAgent) return { cause: 'no-rule', reason: 'no rule or handler' };
   const hasDrifted = report.programs.length === 0 ? report.drift !== undefined : program?.hasDrifted;
   if (hasDrifted) return { cause: 'edited', reason: 'a file was changed by hand' };

@@ -85,3 +85,29 @@ test('harmful data goes back, and leaves the rule that another rollout is still 
   await shops.healthy();
   t.deepEqual([shops.read('day', 'app.loaded'), await shops.unfinished()], ['one new', 'config rules']);
 });
+
+test('a config whose rule waits for the window is not said to lack one', async (t) => {
+  const shops = await startShops(t);
+  const commit = { rules: { app, dns, log: ruleOf('log') }, configs: { ...first.configs, log: 'three' } };
+  await shops.run(commit, 0);
+  await shops.run({ ...commit, configs: { ...commit.configs, app: 'new' } }, 0);
+  t.notRegex(await shops.run({ ...commit, configs: { ...commit.configs, app: 'new' } }, 0), /no rule/);
+  t.notRegex(outputText(await shops.quorate('routers')), /no rule/);
+});
+
+test('a program moves to a later version of its type in one rollout, and to another type as the refusal says', async (t) => {
+  const shops = await startShops(t);
+  const moved = (type: string, more = {}) => ({
+    rules: { [type]: app, dns },
+    configs: { [type]: type, dns: 'two', ...more },
+    windowed: [],
+  });
+  await shops.run(moved('app.v2'), 0);
+  t.regex(
+    await shops.run(moved('web'), 1),
+    /add its config and its rule first, and remove the former config afterwards/,
+  );
+  await shops.run(moved('web', { 'app.v2': 'app.v2' }), 0);
+  await shops.run(moved('web'), 0, '--stages', 'none');
+  t.deepEqual(shops.takeLoads('day'), ['app app.v2', 'app web']);
+});

@@ -142,6 +142,10 @@ test('apply and diff refuse rules that every site would reject, and need no site
       /the signature does not fit the rules.*Sign them again/,
     ],
     [{ rules: good.replaceAll('\n', '\r\n'), signature: sites.signer.sign(good) }, /other line endings.*gitattributes/],
+    [
+      { rules: good, signature: sites.signer.sign(good.replaceAll('\n', '\r\n')) },
+      /endings of Windows.*without a pipe/,
+    ],
   ] as const)
     for (const [result, code] of [
       [await sites.apply(commit, '--dry-run'), 1],
@@ -219,6 +223,7 @@ for (const policy of [false, true])
     // Rules that change no running program go in their planned stages.
     for (const rules of [{ app, idle: ruleOf('idle') }, `# A remark\n${textOfRules({ app })}`]) {
       const result = await sites.apply({ rules, configs });
+      t.notRegex(outputText(result), /check that a rule reads it/);
       t.deepEqual([result.code, /adding shop/.test(outputText(result)), loads()], [0, false, []], outputText(result));
     }
 
