@@ -27,7 +27,16 @@ export function programsTestingRules(report: AppliedReport | undefined): readonl
  */
 export function effectOfRules(reports: readonly AppliedReport[]) {
   const changed = new Set(reports.flatMap(({ changedByRules = [] }) => changedByRules));
+  const checked = new Map(
+    reports
+      .flatMap(({ programs }) => programs)
+      .filter(({ types, check }) => check === 'present' && types.some((type) => changed.has(type)))
+      .flatMap((program) => program.types.map((type) => [type, program])),
+  );
   return {
+    /** The changed programs that a router with configs of these types runs. Each needs evidence of its own. */
+    programsFor: (types: readonly string[]): readonly ProgramReport[] =>
+      types.flatMap((type) => checked.get(type) ?? []),
     /** Whether they change a running program somewhere. A router on which they change none then proves nothing. */
     isTested: reports.some((each) => programsTestingRules(each).length > 0),
     /** Whether a router with configs of these types could test them. */

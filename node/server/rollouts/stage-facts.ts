@@ -14,7 +14,7 @@ import type { RouterVerdict } from './command-changes.js';
 import { silentWithoutChange } from './cut-off.js';
 import { getsRules, type Participant, type Participants, type Stage } from './participants.js';
 import { isIllWithoutChange, type JudgedProgram, newIllnessOf, programsOf, worstOf } from './program-state.js';
-import { conditionsIn, isReady, type RouterReport, stateOf } from './router-state.js';
+import { conditionsIn, isReady, programKeyOf, type RouterReport, stateOf } from './router-state.js';
 import type { GivenRouter, LaterRouter, StageFacts } from './stage-state.js';
 import type { StageWatch } from './stage-watch.js';
 
@@ -57,12 +57,13 @@ export function factsOf(
     expectingRules(reports.get(id)?.applied, own > stage ? configs.map(({ type }) => type) : []);
   const checksOf = (participant: Participant) => {
     const applied = expectedOf(participant);
-    return subjectsOf(participant.configs.filter((each) => evidenceOf(applied, each, false) === 'counts'));
+    const counting = participant.configs.filter((each) => evidenceOf(applied, each, false) === 'counts');
+    return [...subjectsOf(counting), ...ruleSubjectsOf(participant)];
   };
   const routerOf = (participant: Participant) => ({
     id: participant.id,
     stage: participant.stage,
-    subjects: participant.subjects,
+    subjects: [...participant.subjects, ...ruleSubjectsOf(participant)],
     ...(participant.configs.length > 0 && { checks: checksOf(participant) }),
     condition: conditionOf(participant.id),
     isHealthy: reports.get(participant.id)?.applied?.health?.healthy,
@@ -145,6 +146,12 @@ export function factsOf(
   const testsNoRule = (each: Participant): boolean =>
     each.configs.length === 1 && getsRules(each) && !rulesEffect.mayReach(each.types().after);
 
+  /** One for each changed rule. @param among limits them to these programs */
+  const ruleSubjectsOf = (participant: Participant, among?: readonly { readonly key: string }[]): readonly string[] =>
+    (getsRules(participant) ? rulesEffect.programsFor(participant.types().after) : [])
+      .map(programKeyOf)
+      .flatMap((own) => (among?.some(({ key }) => key === own) === false ? [] : `the rule for ${own}`));
+
   const givenOf = (participant: Participant): ReportedRouter | [] => {
     const { id, configs, subjects } = participant;
     const programs = judgedPrograms(participant);
@@ -154,12 +161,10 @@ export function factsOf(
     if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
     const isSame = ({ type }: { readonly type: string }) =>
       programOf(report.applied, type)?.unchangedTypes.includes(type) === true;
-    const ofRules = programs.filter(({ types }) => types.includes(rulesType));
     // Rules that leave one of their programs as ill as before have shown nothing for it.
-    const areRulesUnproven = ofRules.some((each) => each.state.type === 'as before');
-    const goodTypes = programs
-      .flatMap((each) => (each.state.type === 'good' ? each.types : []))
-      .filter((type) => type !== rulesType || !areRulesUnproven);
+    const areRulesUnproven = programs.some((each) => each.types.includes(rulesType) && each.state.type === 'as before');
+    const good = programs.filter((each) => each.state.type === 'good');
+    const goodTypes = good.flatMap(({ types }) => types);
     const isPartlyGood = state.type !== 'good' && goodTypes.length > 0;
     const shown = configs.filter(({ type }) => !isPartlyGood || goodTypes.includes(type));
     const { counts = [], unchecked = [] } = Object.groupBy(
@@ -187,7 +192,10 @@ export function factsOf(
       lacksChange:
         areRulesUnproven ||
         (verdict.state === 'rejected' ? verdict.rejection.unverified !== true : verdict.state === 'pending'),
-      tests: configs.length === 0 ? subjects : subjectsOf(tested),
+      tests:
+        configs.length === 0
+          ? subjects
+          : [...subjectsOf(tested), ...ruleSubjectsOf(participant, state.type === 'good' ? undefined : good)],
       renders: subjectsOf(shown.filter((each) => isSame(each) && (each.type !== rulesType || !rulesEffect.isTested))),
       unchecked: subjectsOf(loaded),
       uncheckedTypes: loaded.map(({ type }) => type),
@@ -227,14 +235,16 @@ export function factsOf(
     const isAble = applied !== undefined && configs.every(({ type }) => handlesType(applied, type));
     return isAble && !testsNoRule(participant) && (!isBound || exposedTo(repeats).includes(id)) ? 'able' : 'online';
   };
-  const readySubjectsOf = ({ id, configs }: Participant): readonly string[] => {
+  const readySubjectsOf = (participant: Participant): readonly string[] => {
+    const { id, configs } = participant;
     const views = programsOf(
       conditionOf(id),
       reports.get(id)?.applied,
       configs.map(({ type }) => type),
     );
-    const ready = views.flatMap(({ condition, types }) => (isReady(condition) ? types : []));
-    return configs.flatMap(({ type, subjects }) => (ready.includes(type) ? subjects : []));
+    const ready = views.filter(({ condition }) => isReady(condition));
+    const readyConfigs = configs.filter(({ type }) => ready.some(({ types }) => types.includes(type)));
+    return [...subjectsOf(readyConfigs), ...ruleSubjectsOf(participant, ready)];
   };
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
   const untriedMax = reservation?.limit ?? Infinity;

@@ -1,8 +1,8 @@
 /**
  * The facts from which a stage is decided, and the possible decisions.
  *
- * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, or the change as a
- * whole. It is *tested* once a router is good with it, and the router's files have changed. An agent's rule without `health`
+ * A *subject* is something that needs a canary of its own: a shared config, the configs of one sort, a delivered rule, or the
+ * change as a whole. It is *tested* once a router is good with it, and the router's files have changed. An agent's rule without `health`
  * tests nothing.
  */
 import type { Condition, RouterState } from './router-state.js';

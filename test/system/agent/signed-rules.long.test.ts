@@ -264,6 +264,10 @@ for (const policy of [false, true])
     );
     t.is(useless.code, 1, outputText(useless));
     t.regex(outputText(useless), /undone; 2 routers never had/);
+    // A healthy program does not vouch for the rule of another.
+    const beside = { app: { ...quick, timeout: '8s' }, dns: { ...moved, timeout: '8s' } };
+    const unproven = await sites.apply({ rules: beside, ...both }, '--wait-timeout', '6s');
+    t.regex(outputText(unproven), /undone; \d routers? never had/);
     await run({ rules: { app, dns }, ...both }, 0);
     t.notRegex((await sites.quorate('routers')).stdout, /unhealthy|differs/);
   });
