@@ -290,7 +290,7 @@ export class SiteFiles {
     const made = [...delivered].flatMap(([root, paths]) => (root === undefined ? [] : missingFolders(root, paths)));
     const taken = this.holdings.take(next, set, {
       present,
-      made: [...made, ...this.#missingEmptyFolders(set), ...this.#emptiedBy(set)],
+      made: [...made, ...this.#missingEmptyFolders(set)],
       loaded: this.loaded,
     });
     const takenOver = Object.keys(present).filter(
