@@ -51,16 +51,17 @@ for (const [title, change, loads] of [
     t.deepEqual([[...new Set(shops.takeLoads('day'))], await shops.unfinished()], [loads, 'config app']);
   });
 
-test('a rule that does harm later fails its own rollout alone', async (t) => {
-  const shops = await startShops(t);
-  const configs = { ...first.configs, dns: 'new' };
-  await shops.run({ configs }, 0);
-  await shops.run({ configs, rules: { app: { ...app, health: 'test ! -e later' }, dns } }, 0);
-  writeFileSync(shops.at('day', 'later'), '');
-  await shops.until('the undo', async () => !/rules|undoing/.test(await shops.unfinished()));
-  await shops.healthy();
-  t.deepEqual([shops.read('day', 'dns.loaded'), await shops.unfinished()], ['new', 'config dns']);
-});
+for (const name of ['app', 'dns'])
+  test(`a rule for app that does harm later fails its own rollout alone, beside new data for ${name}`, async (t) => {
+    const shops = await startShops(t);
+    const configs = { ...first.configs, [name]: 'new' };
+    await shops.run({ configs }, 0);
+    await shops.run({ configs, rules: { app: { ...app, health: 'test ! -e later' }, dns } }, 0);
+    writeFileSync(shops.at('day', 'later'), '');
+    await shops.until('the undo', async () => !/rules|undoing/.test(await shops.unfinished()));
+    await shops.healthy();
+    t.deepEqual([shops.takeLoads('day'), await shops.unfinished()], [[`${name} new`], `config ${name}`]);
+  });
 
 test('a program that stays ill after the probation of its rule counts against the rules alone', async (t) => {
   const shops = await startShops(t);
