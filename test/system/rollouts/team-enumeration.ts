@@ -152,6 +152,7 @@ function play(scene: Scene, changes: readonly PlayedChange[]): string[] {
   const all = changes
     .map((change) => new PlayedRollout(change, shops, { startedAt: startAt }))
     .sort((one) => (one.type === scene.first ? -1 : 1));
+  const begunAt = new Map<string, number>();
   const look = (nowMs: number): number =>
     Math.min(
       ...all.map((rollout) => {
@@ -165,6 +166,18 @@ function play(scene: Scene, changes: readonly PlayedChange[]): string[] {
         const isBaking = rollout.plan.stages[stage - 1]?.some((id) => shops.isBaking(rollout.type, id, nowMs));
         if (!waiting && rollout.record.waiting && rollout.record.stage === stage && isBaking)
           broken.add('the command stays for the bake time of the routers that have changed');
+        const ageMs = nowMs - begunAt.getOrInsert(`${rollout.type} ${rollout.record.stage}`, nowMs);
+        const isUntouched = rollout.plan.stages[stage - 1]?.every((id) => shops.appliedAt(rollout.type, id) > nowMs);
+        const isCalm = scene.harms.length === 0 && scene.disturbance === 'none';
+        if (
+          !waiting &&
+          rollout.record.waiting &&
+          rollout.record.stage === stage &&
+          isUntouched &&
+          isCalm &&
+          ageMs >= bakeMs
+        )
+          broken.add('the command does not bake a stage that has changed no router');
         if (rollout.record.passed === passed) return waitMs;
         if (isEarly) broken.add('a stage passes once each online router has run the change for the bake time');
         if (harms.some(({ by, kind }) => kind !== 'offline' || by === rollout.type))
