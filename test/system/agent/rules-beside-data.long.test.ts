@@ -6,6 +6,7 @@ import { type Commit, closedWindow, outputText, rendering, ruleOf, startRuledSit
 
 const test = hasKeygen ? ava.serial : ava.skip;
 const [app, dns] = [ruleOf('app'), ruleOf('dns')];
+const quick = { app: { ...app, probation: '0s' }, dns: { ...dns, probation: '0s' } };
 const first = { rules: { app, dns }, configs: { app: 'one', dns: 'two' } };
 
 /** Two shops. The window of the second is closed, so each rollout stays unfinished after its canary. */
@@ -18,6 +19,12 @@ async function startShops(t: ExecutionContext) {
     t.is(result.code, code, outputText(result));
     return outputText(result);
   };
+  // The first data must have passed its probation, or a program has nothing to go back to.
+  await run({ rules: quick, windowed: [] }, 0);
+  await sites.until(
+    'the end of the probation',
+    () => sites.read('day', 'data/quorate-configs.json')?.match(/"latest":null/g)?.length === 3,
+  );
   await run({ windowed: [] }, 0);
   await run({}, 0);
   sites.takeLoads('day');
@@ -65,7 +72,6 @@ for (const name of ['app', 'dns'])
 
 test('a program that stays ill after the probation of its rule counts against the rules alone', async (t) => {
   const shops = await startShops(t);
-  const quick = { app: { ...app, probation: '0s' }, dns: { ...dns, probation: '0s' } };
   await shops.run({ rules: quick }, 0, '--now');
   await Promise.all([shops.start('day'), shops.start('night')]);
   const configs = { app: 'new', dns: 'two' };
