@@ -163,20 +163,15 @@ function play(scene: Scene, changes: readonly PlayedChange[]): string[] {
         );
         const harms = reached.flatMap(({ id }) => shops.harmsOn(id));
         const waitMs = rollout.look(nowMs, all);
-        const isBaking = rollout.plan.stages[stage - 1]?.some((id) => shops.isBaking(rollout.type, id, nowMs));
-        if (!waiting && rollout.record.waiting && rollout.record.stage === stage && isBaking)
+        const { record, type } = rollout;
+        const routers = rollout.plan.stages[record.stage - 1] ?? [];
+        const beginsToWait = record.waiting !== undefined && (!waiting || record.stage !== stage);
+        if (beginsToWait && routers.some((id) => shops.isBaking(type, id, nowMs)))
           broken.add('the command stays for the bake time of the routers that have changed');
-        const ageMs = nowMs - begunAt.getOrInsert(`${rollout.type} ${rollout.record.stage}`, nowMs);
-        const isUntouched = rollout.plan.stages[stage - 1]?.every((id) => shops.appliedAt(rollout.type, id) > nowMs);
+        const ageMs = nowMs - begunAt.getOrInsert(`${type} ${record.stage}`, nowMs);
+        const isUntouched = routers.every((id) => shops.appliedAt(type, id) > nowMs);
         const isCalm = scene.harms.length === 0 && scene.disturbance === 'none';
-        if (
-          !waiting &&
-          rollout.record.waiting &&
-          rollout.record.stage === stage &&
-          isUntouched &&
-          isCalm &&
-          ageMs >= bakeMs
-        )
+        if (beginsToWait && isUntouched && isCalm && ageMs >= bakeMs)
           broken.add('the command does not bake a stage that has changed no router');
         if (rollout.record.passed === passed) return waitMs;
         if (isEarly) broken.add('a stage passes once each online router has run the change for the bake time');
