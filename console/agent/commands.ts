@@ -9,6 +9,7 @@ import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { expandData } from '../../messaging/contents/expand.js';
 import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
+import { proxyPasswordsIn } from '../../messaging/nats/proxy/variables.js';
 import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
@@ -363,7 +364,7 @@ export class RuleCommands {
 
   #withoutSecrets(said: string): string {
     const { files, folder, check, reload, health } = this.#rule;
-    const { folder: ownFolder, ruleFiles = [] } = this.#context;
+    const { folder: ownFolder, ruleFiles = [], env } = this.#context;
     const known = knownTexts(said, {
       ...this.#newest,
       data: tryOr(() => expandData(this.#newest.data, this.#blocks), this.#newest.data),
@@ -371,6 +372,7 @@ export class RuleCommands {
       commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
       directory: this.#directory,
       ownFolder,
+      secrets: proxyPasswordsIn(env),
     });
     return withoutPrivateText(said, known);
   }

@@ -19,6 +19,8 @@ export interface Sources {
   readonly directory: string;
   /** The agent's folder, whose copies are private whatever their originals are. */
   readonly ownFolder: string;
+  /** Further secrets, such as those in the environment. */
+  readonly secrets?: readonly string[];
 }
 
 const barePaths = /[\w@+.*-]{0,255}[/.][\w@+./*-]{1,4096}/g;
@@ -46,9 +48,9 @@ const pemLabels = /-----BEGIN [A-Z ]+-----/g;
 
 /** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
 export function knownTexts(said: string, sources: Sources): KnownTexts {
-  const { data, rendered, paths, commands, directory, ownFolder } = sources;
+  const { data, rendered, paths, commands, directory, ownFolder, secrets = [] } = sources;
   const open = [textsOf(withMasks(data)), ...commands];
-  const hidden = [textsOf(data)];
+  const hidden = [textsOf(data), ...secrets];
   const written = new Set([...Object.keys(rendered), ...paths]);
   const named = new Set<string>();
   const isOther = (path: string): boolean => !written.has(path) && !named.has(path) && !isBelow(ownFolder, path);

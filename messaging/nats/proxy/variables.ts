@@ -77,3 +77,10 @@ function isInNetwork(ip: string, network: string): boolean {
   list.addSubnet(base, Number(bits ?? bitsMax), family);
   return list.check(ip, family);
 }
+
+/** The passwords of the proxies in this environment, as they are and percent-encoded. */
+export function proxyPasswordsIn(env: ProxyEnv): readonly string[] {
+  const names = ['HTTPS_PROXY', 'HTTP_PROXY', 'ALL_PROXY'].flatMap((name) => [name, name.toLowerCase()]);
+  const passwords = names.flatMap((name) => parseProxy(env[name]?.trim() ?? '')?.login?.password ?? []);
+  return passwords.flatMap((password) => [password, encodeURIComponent(password)]);
+}

@@ -2,8 +2,10 @@
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { RuleCommands } from '../../../../console/agent/commands.js';
 import { knownTexts } from '../../../../console/agent/known-texts.js';
 import { withoutPrivateText } from '../../../../console/agent/private-text.js';
+import { rulesSchema } from '../../../../console/agent-rules/rule-schema.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 for (const [title, folderMode, fileMode, text, shown] of [
@@ -75,4 +77,16 @@ test('a secret stays hidden if `render` has copied it into a readable file', (t)
 test('a password that is cut off shows no word in lower case, which a message alone may have', (t) => {
   const known = { open: 'auth', hidden: 'auth=Xy7_!defineGetter9' };
   t.is(withoutPrivateText('cannot define auth=Xy7_!define', known), 'cannot define auth[hidden]');
+});
+
+test('the password of a proxy in the environment stays out of a reason', async (t) => {
+  const folder = temporaryDirectory('site');
+  const given = { file: join(folder, 'web.conf'), reload: 'true', health: 'echo "no way through $HTTPS_PROXY"; false' };
+  for (const [name, rule] of Object.entries(rulesSchema.parse({ web: given }))) {
+    const env = { HTTPS_PROXY: 'http://shop:s3cretpw@proxy.example:3128' };
+    const commands = new RuleCommands(rule, { name, folder, routerId: 'shop', env, log: () => undefined });
+    await t.throwsAsync(commands.health({ revision: '' }), {
+      message: /^no way through http:\/\/shop\W?\[hidden\]\W?proxy/,
+    });
+  }
 });
