@@ -40,7 +40,8 @@ interface Watch {
   readonly key: string;
   /** By type, the key of the data that its program had when it was first seen under the rules. */
   readonly data: Map<string, string>;
-  reloadFailure?: string | undefined;
+  /** The harm at which the exchange has ended. */
+  readonly failure?: string | undefined;
 }
 
 /** Each command of each rule has a limit of its own. */
@@ -161,13 +162,13 @@ export class DeliveredRules {
     const hasSameData = (type: string): boolean => isDataSame(this.#watch, type, programs);
     const watch = isTrial && trial?.id === id ? { trial, key: dataKeyOf(call.key) } : undefined;
     if (watch) this.#lastWatch = { ...watch, data: new Map(), isLoading: true };
-    let reloadFailure: string | undefined;
+    let failure: string | undefined;
     if (next !== this.#current) {
-      reloadFailure = await this.#running.exchange(next.set, {
+      failure = await this.#running.exchange(next.set, {
         programs,
         signal,
         isReturn,
-        isTrial,
+        harmOf: watch && ((type) => this.#harmDuringExchange(watch.trial, type, programs)),
         released,
         hasConfig,
         hasSameData,
@@ -175,7 +176,7 @@ export class DeliveredRules {
       [this.#earlier, this.#current] = [this.#current, next];
       this.#options.log('info', `loaded the rules: ${describe(next.set)}`, { type: rulesType });
     }
-    if (watch) this.#lastWatch = this.#watch = { ...watch, data: new Map(), reloadFailure };
+    if (watch) this.#lastWatch = this.#watch = { ...watch, data: new Map(), failure };
   }
 
   #checkHealth(programs: Programs): void {
@@ -184,9 +185,14 @@ export class DeliveredRules {
     if (!isRunning && watch?.key !== dataKeyOf(programs.stateOf(rulesType)?.wanted?.key ?? '')) this.#watch = undefined;
     if (watch === undefined || this.#watch === undefined || watch.trial.changed.length === 0) return;
     const harm =
-      (isRunning ? watch.reloadFailure : undefined) ??
-      harmIn(watch.trial, this.#withSameData(watch, programs), isRunning);
+      (isRunning ? watch.failure : undefined) ?? harmIn(watch.trial, this.#withSameData(watch, programs), isRunning);
     if (harm !== undefined) throw new Error(harm);
+  }
+
+  /** A refusal by `render` or `check` may still end when another program has written its files. */
+  #harmDuringExchange(trial: RulesTrial, type: string, programs: Programs): string | undefined {
+    const own = this.#watched(programs).filter(({ types }) => types.includes(type));
+    return harmIn(trial, own, programs.stateOf(type)?.isRefusalHarmless === false);
   }
 
   #chargedTypes(programs: Programs): readonly string[] {

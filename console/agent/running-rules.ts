@@ -18,6 +18,7 @@ import { testRule } from './dry-run.js';
 import { tidyFormerRules } from './former-rules.js';
 import { handlerFor } from './handler.js';
 import { ManagedFiles } from './managed-files.js';
+import { type Harm, restorePrograms, tryPrograms } from './program-turns.js';
 import { mapValues, readRecord } from './record.js';
 import { orphanedBy, ruleChanges, strandedBy } from './rule-changes.js';
 
@@ -36,8 +37,8 @@ interface Exchange {
   readonly signal: AbortSignal;
   /** Set if the agent goes back from rules that have failed. */
   readonly isReturn: boolean;
-  /** Set if the new rules are on probation. */
-  readonly isTrial: boolean;
+  /** Present if the new rules are on probation. Says how they have harmed the program of this type. */
+  readonly harmOf: ((type: string) => string | undefined) | undefined;
   /** For a return: the rules that give their files back, because they have come with the failed ones. */
   readonly released: readonly string[];
   readonly hasConfig: (rule: ApplyRule) => boolean;
@@ -65,6 +66,8 @@ export class RunningRules {
   /** Rules that have left with the last exchange, and may still follow the removal of their config. */
   #retired: readonly ManagedFiles[] = [];
   #wayBack: WayBack | undefined;
+  /** The harm at which the last exchange has ended. */
+  #harm: Harm | undefined;
   /** The hashes of newer rules that wait for a command to end. */
   #awaited: ReadonlySet<string> | undefined;
   readonly #outdated = new WeakSet<ApplyRule>();
@@ -148,11 +151,12 @@ export class RunningRules {
   }
 
   /**
-   * Resolves when the programs of all new and changed rules have taken their data, or have refused it. Returns the failure of a
-   * reload that only its changed command has made necessary.
+   * Resolves when the programs of all new and changed rules have taken their data, or have refused it. It ends at the first harm,
+   * and returns that, so that a broken program does not wait for the others.
    */
   async exchange(next: RuleSet, exchange: Exchange): Promise<string | undefined> {
-    const { programs, signal, isReturn, isTrial } = exchange;
+    const { programs, signal, isReturn, harmOf } = exchange;
+    const isTrial = harmOf !== undefined;
     const [present, ended] = [this.rules, new Map(this.#managed)];
     const changes = ruleChanges(present, next.rules);
     const starting = changes.starting.map((each) => ({ ...each, files: this.#manage(each.name, each.rule) }));
@@ -177,6 +181,8 @@ export class RunningRules {
         // After a restart, nobody knows whether the failed command has run.
         .some((files) => files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded)),
     );
+    const isIll = (type: string): boolean => programs.stateOf(type)?.health?.healthy === false;
+    const harmed = [this.#harm?.type ?? [], Object.values(present).map(firstType).filter(isIll)].flat();
     await this.#end(changes, next.rules, exchange);
 
     this.#claim(next.rules);
@@ -188,22 +194,17 @@ export class RunningRules {
     signal.throwIfAborted();
     for (const { name, rule, files } of starting)
       programs.start(rule.types, handlerFor(files), { from: returning.get(name), isTrial });
-    await programs.settle(
-      starting.map(({ rule }) => firstType(rule)),
-      signal,
-    );
-
+    const turns = starting.map((each) => ({
+      type: firstType(each.rule),
+      files: each.files,
+      isReloadChanged: reloading.includes(each),
+      hasCheckpoint: returning.get(each.name) !== undefined,
+    }));
+    this.#harm = isReturn ? undefined : await tryPrograms(turns, exchange, harmOf ?? (() => undefined));
+    if (!isReturn) return this.#harm?.reason;
+    await restorePrograms(turns, exchange, harmed);
     // Whether the return has helped must not be judged by a check from before it.
-    for (const rule of isReturn ? Object.values(next.rules) : [])
-      if (programs.stateOf(firstType(rule))?.health?.healthy === false) await programs.checkHealth(firstType(rule));
-
-    for (const { name, rule, files } of isReturn ? [] : reloading) {
-      const state = programs.stateOf(firstType(rule));
-      if (files.hasReloaded || !state?.isRunningConfig) continue;
-      const failure = await files.reload(signal).then(() => undefined, reasonOf);
-      if (failure !== undefined) return `the rule ${name}: ${failure}`;
-      await programs.checkHealth(firstType(rule));
-    }
+    for (const type of Object.values(next.rules).map(firstType).filter(isIll)) await programs.checkHealth(type);
     return undefined;
   }
 

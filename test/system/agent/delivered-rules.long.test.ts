@@ -116,6 +116,34 @@ for (const [title, change, reason] of [
     t.is(applied?.rejectedCount, 1);
   });
 
+for (const [broken, slip] of [
+  ['app', 'echo harm >app.loaded; false'],
+  ['app', 'echo harm >app.loaded'],
+  ['log', 'echo harm >log.loaded; false'],
+] as const)
+  for (const text of ['old', 'new'])
+    test(`with ${text} data, a program is restored before any other is touched again: ${slip}`, async (t) => {
+      const commit = (data: string, reloadOf: (name: string) => string) => ({
+        rules: Object.fromEntries(
+          ['app', 'dns', 'log'].map((name) => [name, ruleOf(name, { reload: reloadOf(name) })]),
+        ),
+        configs: { app: data, dns: data, log: data },
+      });
+      const shop = await startShop(
+        t,
+        commit('old', (name) => ruleOf(name).reload),
+      );
+      const changed = (name: string) =>
+        name === broken ? `echo broken >>loads; ${slip}` : `${ruleOf(name).reload}; true`;
+      await shop.fails(commit(text, changed), new RegExp(`the rule ${broken}`));
+      const loads = shop.loads();
+      t.is(
+        loads.slice(loads.indexOf('broken')).find((line) => line !== 'broken'),
+        `${broken} old`,
+        loads.join(),
+      );
+    });
+
 test('a program that falls ill during the probation takes the rules back, also if its own rule is unchanged', async (t) => {
   const shop = await startShop(t, {
     rules: { app, dns: { ...dns, health: '! grep -q spoils app.conf || test ! -e later' } },

@@ -11,7 +11,17 @@ import { type ApplyReason, defaultTimes, type HandlerCalls } from './config-hand
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { dataOfType } from './data-by-type.js';
-import { nextTask, plan, retry, retryRefused, routineCheck, type Task, takeResult, want } from './guard-reducer.js';
+import {
+  isRefusalHarmless,
+  nextTask,
+  plan,
+  retry,
+  retryRefused,
+  routineCheck,
+  type Task,
+  takeResult,
+  want,
+} from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
 import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, withRecord } from './guard-state.js';
 import { runsOriginals } from './originals.js';
@@ -107,6 +117,10 @@ export class ConfigGuard {
   /** Why the wanted data was rejected. */
   get refusal(): string | undefined {
     return this.#state.rejected.get(this.#state.wanted?.key ?? '')?.outcome?.reason;
+  }
+
+  get isRefusalHarmless(): boolean {
+    return isRefusalHarmless(this.#state);
   }
 
   get contents(): readonly (Content | null)[] {

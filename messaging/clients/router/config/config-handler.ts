@@ -124,6 +124,8 @@ export interface ProgramState {
   readonly health: RouterHealth | undefined;
   /** Why it does not run the wanted data, or keeps the files of an earlier rule. */
   readonly refusal: string | undefined;
+  /** Set if that refusal has not touched the program. */
+  readonly isRefusalHarmless: boolean;
   readonly checkpoint: Checkpoint;
 }
 
@@ -149,8 +151,11 @@ export interface Programs {
   remove(type: string, from?: Checkpoint): void;
   /** Suspends a handler, and removes it after that time. If its configs are gone by then, it first follows that. */
   retire(type: string, withinMs: number): void;
-  /** Lets the handlers take their data. What they have rejected is not tried again. */
-  settle(types: readonly string[], signal: AbortSignal): Promise<void>;
+  /**
+   * Lets the handlers take their data. What they have rejected is not tried again.
+   * @param isEnough ends that early
+   */
+  settle(types: readonly string[], signal: AbortSignal, isEnough?: () => boolean): Promise<void>;
   checkHealth(type: string): Promise<void>;
 }
 

@@ -81,6 +81,7 @@ function stateOf({ guard, versions, hasConfig }: Handled, { good, latest, unveri
     isRunningConfig: guard?.ran?.data != null,
     health: guard?.health,
     refusal: guard?.refusal,
+    isRefusalHarmless: guard?.isRefusalHarmless === true,
     checkpoint: { good, latest, unverified },
   };
 }
@@ -177,12 +178,12 @@ export class ConfigRunner {
       const [, handled] = this.#entryOf(type) ?? [];
       if (handled) handled.endsAtMs ??= this.#options.clock.now() + withinMs;
     },
-    settle: async (types, signal) => {
+    settle: async (types, signal, isEnough = () => false) => {
       const all = types.map((type) => this.#entryOf(type)?.[1]).filter((each) => each !== undefined);
       for (const { begun } of all) await begun;
       for (let isBusy = true; isBusy; signal.throwIfAborted()) {
         isBusy = false;
-        for (const each of all) if (await this.#advance(each)) isBusy = true;
+        for (const each of all) if (!isEnough() && (await this.#advance(each))) isBusy = true;
       }
     },
     checkHealth: async (type) => {

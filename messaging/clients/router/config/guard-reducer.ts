@@ -74,11 +74,15 @@ export function retry(state: GuardState): GuardState {
   return { ...withoutFailures(state), ...due, running, probation: verifiedTrials(state) };
 }
 
+/** Whether the wanted data was refused before it touched the program. */
+export function isRefusalHarmless(state: GuardState): boolean {
+  const failure = failureOf(state, state.wanted?.key);
+  return failure?.cause === 'threw' && (failure.step === 'render' || failure.step === 'check');
+}
+
 /** Another program has changed. It may have written a file, such as a certificate, that `render` or `check` has missed. */
 export function retryRefused(state: GuardState): GuardState {
-  const failure = failureOf(state, state.wanted?.key);
-  const isHarmless = failure?.cause === 'threw' && (failure.step === 'render' || failure.step === 'check');
-  return isHarmless ? withAttempt(state, failure.key, { atMs: 0 }) : state;
+  return state.wanted && isRefusalHarmless(state) ? withAttempt(state, state.wanted.key, { atMs: 0 }) : state;
 }
 
 export const routineCheck = (atMs: number): Task => ({ begin: (now) => beginCheck(now, null), atMs, isRepeat: true });
