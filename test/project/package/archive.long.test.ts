@@ -66,7 +66,7 @@ test.serial('an archive has its checksum, belongs to root, and names the licence
   const { prefix } = await unpacked(process.arch);
   const libraries = globSync('node_modules/{*,@*/*}/package.json', { cwd: prefix }).map((each) => path.dirname(each));
   for (const folder of ['.', 'runtime', ...libraries])
-    t.not(globSync(`${folder}/LICENSE*`, { cwd: prefix }).length, 0, folder);
+    t.not(globSync(`${folder}/{LICENSE,license}*`, { cwd: prefix }).length, 0, folder);
   t.regex(readFileSync(path.join(prefix, 'sbom.cdx.json'), 'utf8'), /pkg:npm\/node-linux-/);
 });
 
