@@ -111,6 +111,8 @@ test.serial('a renamed rule, and a file that moves to another rule, still get th
     const config = { cluster: cluster.name, nats: cluster.natsUrl, router: { ...router, apply: rules } };
     fs.writeFileSync(at('agent.json'), JSON.stringify(config));
     agent = await startQuorate(['router', '--config', 'agent.json'], { cwd });
+    await agent.waitForLog('the model has', timeoutMs);
+    await until('its report', async () => (await quorate('routers')).said.includes('1 online'));
     await agent.waitForLog('router.program.state', timeoutMs);
   };
   const moving = (field: string) => ({ 'moved.conf': { field }, 'made.conf': { field } });
