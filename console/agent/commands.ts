@@ -13,9 +13,11 @@ import { proxyPasswordsIn } from '../../messaging/nats/proxy/variables.js';
 import { isKeyInDer } from '../../messaging/util/key-forms.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import type { CommandName } from '../../messaging/wire/schemas/inspection.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
 import { fileOfField } from '../agent-rules/field.js';
 import { type ApplyRule, checkPathsOf, defaultTimeoutMs, type FileRule } from '../agent-rules/rule.js';
+import { CommandLog } from './command-log.js';
 import { contentsOf, type DeliveredFile, type Delivery, deliveryOf, modeOf, withExecute } from './delivery.js';
 import { FileNotes } from './file-notes.js';
 import { type Access, type FileSet, type FileVersion, linkVersion, sha256Of } from './file-version.js';
@@ -87,6 +89,7 @@ export class CommandError extends StepError {
 export class RuleCommands {
   /** The files that the rule names. */
   readonly paths: readonly string[];
+  readonly log = new CommandLog();
   hasReloaded = false;
   readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;
@@ -208,7 +211,7 @@ export class RuleCommands {
       this.#lastInput = undefined;
       const input = tryOr(() => this.#inputOf(data), undefined);
       if (input === undefined) return true;
-      const result = await this.#shell(render, { ...call, file: path, input });
+      const result = await this.#shell(undefined, render, { ...call, file: path, input });
       if (!result.isOk) return result.ending.type === 'exit';
       if (sha256Of(result.output) !== files[path]?.sha256) return true;
     }
@@ -301,7 +304,11 @@ export class RuleCommands {
   }
 
   async health(call: Call): Promise<void> {
-    const result = await this.#shell(this.#rule.health ?? 'true', call);
+    const result = await this.#shell(
+      this.#rule.health === undefined ? undefined : 'health',
+      this.#rule.health ?? 'true',
+      call,
+    );
     if (!result.isOk) throw new CommandError(endOf(result.said) || endingText(result.ending), result.ending);
   }
 
@@ -317,7 +324,7 @@ export class RuleCommands {
   }
 
   async #run(step: ApplyStep, line: string, call: Call, name: string = step): Promise<Buffer> {
-    const result = await this.#shell(line, call);
+    const result = await this.#shell(step, line, call);
     if (result.isOk) return result.output;
     const isSlowReload = step === 'reload' && result.ending.type === 'timeout';
     const failure = `${name} failed (${endingText(result.ending)})${isSlowReload ? slowReloadText : ''}`;
@@ -326,13 +333,15 @@ export class RuleCommands {
     throw new CommandError(said === '' ? failure : `${failure}: ${said}`, result.ending, step);
   }
 
-  async #shell(line: string, call: Call): Promise<ShellResult> {
+  /** @param command undefined for a run that an inspection does not show */
+  async #shell(command: CommandName | undefined, line: string, call: Call): Promise<ShellResult> {
     const { revision, file = this.#firstPath, directory = this.#directory, checkPaths, ...options } = call;
     const { env, routerId, shell = runShell } = this.#context;
     // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
     const { timeout } = this.#rule;
+    const noteEnd = command && this.log.begin(command);
     const result = await this.#limited(timeout, call.signal, (signal) =>
       shell(line, {
         stopsAtError: true,
@@ -342,7 +351,32 @@ export class RuleCommands {
         timeoutMs: timeout,
       }),
     );
-    return result.isOk || result.said === '' ? result : { ...result, said: this.#withoutSecrets(result.said) };
+    if (result.isOk) {
+      noteEnd?.(undefined, this.#filteringLater(result.said));
+      return result;
+    }
+    const said = result.said && withoutPrivateText(result.said, this.#knownTexts(result.said));
+    noteEnd?.(result.ending, () => said);
+    return { ...result, said };
+  }
+
+  /** The output may quote a private file that has another text by then, so it is withheld in that case. */
+  #filteringLater(saidOf: (() => string) | undefined): () => string {
+    const [newest, at] = [this.#newest, Date.now()];
+    return () => {
+      const said = saidOf?.() ?? '';
+      if (said === '') return said;
+      const known = this.#knownTexts(said, newest);
+      return known.changedAt > at + 1
+        ? '[hidden, because a private file has changed since]'
+        : withoutPrivateText(said, known);
+    };
+  }
+
+  /** For text that the agent has worded. It names the agent's own files, which hold no secret of a program. */
+  withoutSecrets(lines: readonly string[]): readonly string[] {
+    const text = lines.map((line) => line.replaceAll('\n', ' ')).join('\n');
+    return withoutPrivateText(text, this.#knownTexts('')).split('\n');
   }
 
   /** Only one command runs at a time. One that hangs under a long `timeout` must not keep its own correction from the site. */
@@ -362,19 +396,18 @@ export class RuleCommands {
     return work(AbortSignal.any([limit.signal, given ?? []].flat())).finally(() => clearTimeout(timer));
   }
 
-  #withoutSecrets(said: string): string {
+  #knownTexts(said: string, newest = this.#newest) {
     const { files, folder, check, reload, health } = this.#rule;
     const { folder: ownFolder, ruleFiles = [], env } = this.#context;
-    const known = knownTexts(said, {
-      ...this.#newest,
-      data: tryOr(() => expandData(this.#newest.data, this.#blocks), this.#newest.data),
+    return knownTexts(said, {
+      ...newest,
+      data: tryOr(() => expandData(newest.data, this.#blocks), newest.data),
       paths: [...this.paths, ...ruleFiles, ...(folder ? filesBelow(folder.path) : [])],
       commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
       directory: this.#directory,
       ownFolder,
       secrets: proxyPasswordsIn(env),
     });
-    return withoutPrivateText(said, known);
   }
 }
 

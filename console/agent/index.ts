@@ -13,9 +13,11 @@ import type { RouterClient } from '../../messaging/clients/router/index.js';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
+import type { Inspection } from '../../messaging/wire/schemas/inspection.js';
 import { type ApplyRules, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { attributesWarning } from './attributes.js';
 import { DeliveredRules } from './delivered-rules.js';
+import { bounded, type RecentLog } from './inspection.js';
 import { findNamespace } from './real-paths.js';
 import { localSetOf, type SiteRules, startingRules, type Verified } from './rules-record.js';
 import { type AgentOptions, RunningRules } from './running-rules.js';
@@ -55,6 +57,13 @@ export class Agent {
     };
     const stopLooking = router.on('change', look);
     look();
+  }
+
+  /** The log may quote any program, so it passes the filters of all rules. */
+  inspect(recent: RecentLog): Inspection {
+    const { programs } = this.#running;
+    const log = recent.lines((lines) => programs.reduce((filtered, each) => each.withoutSecrets(filtered), lines));
+    return bounded({ programs: programs.map((each) => each.inspect()), log });
   }
 
   /** Resolves when no file is being changed. An attempt that was aborted first puts the previous files back. */

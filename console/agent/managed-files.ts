@@ -10,11 +10,13 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import type { InspectedProgram } from '../../messaging/wire/schemas/inspection.js';
 import type { ReportedRule } from '../../messaging/wire/schemas/rollout.js';
-import { type ApplyRule, hashOfRule, scopeOf } from '../agent-rules/rule.js';
+import { type ApplyRule, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
 import { change, type RuleParts } from './change.js';
 import { CommandError, RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
+import { inspectFiles } from './inspect-files.js';
 import { type Call, Program } from './program.js';
 import { mapValues } from './record.js';
 import { isFirstConfig, SiteFiles } from './site-files.js';
@@ -165,6 +167,22 @@ export class ManagedFiles {
 
   async drift(): Promise<readonly string[]> {
     return this.#parts.site.drift();
+  }
+
+  /** Runs no command, and does not wait for one. */
+  inspect(): InspectedProgram {
+    const { site, commands } = this.#parts;
+    return {
+      rule: this.#context.name,
+      types: [...typesOf(this.rule)],
+      healthForMs: commands.log.healthForMs,
+      commands: commands.log.runs(),
+      ...inspectFiles(site, this.rule.folder?.path, this.#context, (lines) => this.withoutSecrets(lines)),
+    };
+  }
+
+  withoutSecrets(lines: readonly string[]): readonly string[] {
+    return this.#parts.commands.withoutSecrets(lines);
   }
 
   takeKeptEdits(): readonly string[] {

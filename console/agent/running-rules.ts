@@ -85,6 +85,10 @@ export class RunningRules {
     return mapValues(Object.fromEntries(this.#managed), ({ rule }) => rule);
   }
 
+  get programs(): readonly ManagedFiles[] {
+    return [...this.#managed.values()];
+  }
+
   /** The longest probation of these rules, and of those before them. */
   get probationMs(): number {
     const all = [this.rules, this.#wayBack?.rules ?? {}].flatMap((rules) => Object.values(rules));

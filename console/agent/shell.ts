@@ -29,7 +29,8 @@ export type Ending =
   | { readonly type: 'interrupted' | 'overflow' };
 
 export type ShellResult =
-  | { readonly isOk: true; readonly output: Buffer }
+  /** Few callers need `said`, so it is computed on request. */
+  | { readonly isOk: true; readonly output: Buffer; readonly said?: () => string }
   /** `said` has a line for the end of the error output, and one for that of the output, unless that is empty. */
   | { readonly isOk: false; readonly ending: Ending; readonly said: string };
 
@@ -92,14 +93,20 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   await closedWithin(drainMaxMs);
   release(child, keepsChildren);
 
-  if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes() };
+  // The output of a command with input is the file, which may hold secrets.
+  const said = endsOf(input === undefined ? [errors, output] : [errors]);
+  if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes(), said };
   const ending: Ending =
     stoppedFor ??
     (child.signalCode === null ? { type: 'exit', code: child.exitCode } : { type: 'signal', signal: child.signalCode });
-  // The output of a command with input is the file, which may hold secrets.
-  const said = [errors.text(), input === undefined ? output.text() : ''];
-  return { isOk: false, ending, said: endsWithin(said, tailBytesMax).join('\n') };
+  return { isOk: false, ending, said: said() };
 }
+
+const endsOf = (tails: readonly Tail[]) => (): string =>
+  endsWithin(
+    tails.map((each) => each.text()),
+    tailBytesMax,
+  ).join('\n');
 
 /** Cuts up to two texts to their ends, which together fit the length. Each gets half, and what the other leaves. */
 export function endsWithin(texts: readonly string[], lengthMax: number): readonly string[] {

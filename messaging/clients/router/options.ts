@@ -3,6 +3,7 @@ import { QuorateError, validate } from '../../wire/errors.js';
 import { identifierSchema } from '../../wire/identifiers.js';
 import type { IndexType } from '../../wire/position.js';
 import { supportedVersions, type VersionRange, versionRangeSchema } from '../../wire/protocol.js';
+import type { Inspection } from '../../wire/schemas/inspection.js';
 import { keepaliveMaxMs } from '../../wire/schemas/router.js';
 import type { RouterClock } from './clock.js';
 
@@ -38,6 +39,8 @@ export interface RouterOptions {
   readonly scope?: 'whole' | 'own';
   /** Types of index that this router understands. Default: both. */
   readonly indexTypes?: readonly IndexType[];
+  /** Only for the agent, which answers `quorate routers inspect` with it. */
+  readonly inspect?: () => Inspection;
   readonly log?: RouterLog;
   readonly clock?: RouterClock;
 }

@@ -7,6 +7,7 @@ import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { blockHashSchema, transferLimits } from './contents.js';
 import { wireErrorSchema } from './error.js';
+import { inspectionSchema } from './inspection.js';
 import { entityIdSchema, entitySchema, modelChangeSchema } from './model.js';
 import { appliedSchema, configTypesReportedMax } from './rollout.js';
 import { configVerdictSchema } from './running-configs.js';
@@ -367,6 +368,16 @@ export const routerAlertSchema = z.object({
 });
 export type RouterAlert = z.infer<typeof routerAlertSchema>;
 
+/** The answer to `inspect`. It is published on the subject of alerts, which the keys of all releases permit. */
+export const routerInspectionSchema = z.object({
+  v: messageVersionSchema,
+  router: identifierSchema,
+  /** That of the newest request. */
+  request: z.int(),
+  inspection: inspectionSchema,
+});
+export type RouterInspection = z.infer<typeof routerInspectionSchema>;
+
 export const routerAlertReplySchema = z.object({
   v: messageVersionSchema,
   /** False if the alert is invalid. Do not send it again in that case. */
@@ -409,6 +420,8 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
     lost: historyMarkSchema.optional(),
   }),
   z.object({ v: messageVersionSchema, what: z.literal('retry') }),
+  /** An administrator asks an agent about its programs. The request names no command and no path. */
+  z.object({ v: messageVersionSchema, what: z.literal('inspect'), request: z.int(), by: z.string() }),
   /** The change for which the handlers of these types wait has got `--now`. */
   z.object({ v: messageVersionSchema, what: z.literal('now'), types: z.array(entityIdSchema) }),
   z.object({ v: messageVersionSchema, what: z.literal('settled'), file: z.string() }),

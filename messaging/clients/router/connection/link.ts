@@ -6,7 +6,7 @@ import { arrivalsOn } from '../../../nats/dial/received-bytes.js';
 import { requestAnswer } from '../../../nats/requests/request.js';
 import { compiled } from '../../../util/compiled-schema.js';
 import { parseOrUndefined } from '../../../util/try-or.js';
-import type { BlocksQuestion } from '../../../wire/schemas/router.js';
+import type { BlocksQuestion, RouterInspection } from '../../../wire/schemas/router.js';
 import {
   type SyncRequest,
   type UndoAnswer,
@@ -124,6 +124,12 @@ export class RouterLink {
   ): Promise<z.output<Schema> | null> {
     const subject = this.#subjectOf(verb, verb === 'hello' ? (controller ?? this.#preferred) : controller);
     return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
+  }
+
+  /** The operator asks again if it is lost. */
+  sendInspection(answer: RouterInspection): void {
+    if (this.dialer.connection?.isClosed() === false)
+      this.dialer.connection.publish(this.#subjectOf('alert'), JSON.stringify(answer));
   }
 
   /** Like {@link request}, for the model or its changes. */

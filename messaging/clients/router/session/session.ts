@@ -38,6 +38,7 @@ import {
 import { originOf, wantsDirected } from '../sync/turn.js';
 import { ContactWatch } from './contact.js';
 import { Heartbeats } from './heartbeats.js';
+import { Inspector } from './inspector.js';
 import { scopeAlarmOf } from './key-scope.js';
 import { KnownServers } from './known-servers.js';
 import { Requests } from './requests.js';
@@ -62,6 +63,7 @@ export class Session {
   readonly counters = emptyCounters();
   readonly link: RouterLink;
   readonly heartbeats: Heartbeats;
+  readonly inspector: Inspector | undefined;
   /** Why the last attempt to connect has failed. */
   unreachable = '';
   readonly #clock;
@@ -110,6 +112,11 @@ export class Session {
       incarnation: this.#clock.wallMs(),
     });
     this.link = this.#makeLink(options, open);
+    this.inspector =
+      options.inspect &&
+      new Inspector(clock, options.inspect, (request, inspection) =>
+        this.link.sendInspection({ v: protocolVersion, router: options.id, request, inspection }),
+      );
     this.#contact = new ContactWatch({
       clock,
       ageMaxMs: options.modelAgeMaxMs ?? Infinity,
@@ -177,6 +184,7 @@ export class Session {
     this.#timers.stop();
     this.#authority.stop();
     this.#contact.close();
+    this.inspector?.close();
   }
 
   /** Resolves when the lists of servers are on disk. */
@@ -315,6 +323,11 @@ export class Session {
       case 'retry':
         this.heartbeats.filter.reset('retry');
         return this.#reporter.retry();
+      case 'inspect':
+        // A second process with this id is refused, and must not answer for the site.
+        if (this.#state.session === null || this.inspector === undefined) return;
+        if (this.inspector.ask(direct.request)) this.#log('info', `${direct.by} inspects the site`);
+        return;
       case 'now':
         return this.#reporter.configs.hurry(direct.types);
       case 'current':

@@ -1,0 +1,68 @@
+/** What an inspection shows of the files of a rule. It has no contents of a private or a foreign file. */
+import { isUtf8 } from 'node:buffer';
+import { lstatSync } from 'node:fs';
+import { basename } from 'node:path';
+import { lineDiff } from '../../messaging/rules/model/line-diff.js';
+import { withMasks } from '../../messaging/util/masks.js';
+import { tryOr } from '../../messaging/util/try-or.js';
+import type { FileEdit, InspectedProgram } from '../../messaging/wire/schemas/inspection.js';
+import type { FilesContext } from './commands.js';
+import { type FileVersion, realPathOf } from './file-version.js';
+import { filesBelow } from './folder.js';
+import { isPrivateFile } from './known-texts.js';
+import { withContents } from './record.js';
+import type { SiteFiles } from './site-files.js';
+
+const [editsMax, foreignMax, changedLinesMax] = [10, 20, 40];
+const comparedBytesMax = 1024 * 1024;
+
+type Files = Pick<InspectedProgram, 'edits' | 'editCount' | 'foreign' | 'foreignCount'>;
+
+/** @param filter removes private text from these lines */
+export function inspectFiles(
+  site: SiteFiles,
+  folder: string | undefined,
+  context: FilesContext,
+  filter: (lines: readonly string[]) => readonly string[],
+): Files {
+  const edited = site.drift();
+  const own = site.filesOf(site.loaded);
+  const present = tryOr(() => site.read(), undefined);
+  const edits = edited.slice(0, editsMax).map((path): FileEdit => {
+    if (present === undefined)
+      return { path, summary: 'it cannot be compared, because a file of the rule cannot be read', lines: [] };
+    const loaded = withContents(context, { [path]: own[path] ?? null })[path] ?? null;
+    const { summary, lines = [] } = editOf(path, loaded, present[path] ?? null);
+    const texts = lines.length > 0 ? filter(lines.map((line) => line.slice(1))) : [];
+    return { path, summary, lines: lines.map((line, at) => (/^[-+ ]/.test(line) ? `${line[0]}${texts[at]}` : line)) };
+  });
+  const managed = new Set([...site.paths, ...(context.ruleFiles ?? [])]);
+  const foreign = (folder === undefined ? [] : filesBelow(folder)).flatMap((path) => {
+    const found = managed.has(path) ? undefined : tryOr(() => lstatSync(path), undefined);
+    return found ? { path, bytes: found.size, changedAgoMs: Math.max(0, Math.round(Date.now() - found.ctimeMs)) } : [];
+  });
+  foreign.sort((one, other) => one.changedAgoMs - other.changedAgoMs);
+  return { edits, editCount: edited.length, foreign: foreign.slice(0, foreignMax), foreignCount: foreign.length };
+}
+
+const accessText = ({ mode, uid, gid }: FileVersion): string =>
+  `the mode ${mode.toString(8)} and the owner ${uid}:${gid}`;
+
+function editOf(
+  path: string,
+  loaded: FileVersion | null,
+  present: FileVersion | null,
+): { summary: string; lines?: readonly string[] } {
+  if (present === null) return { summary: 'deleted' };
+  if (loaded === null) return { summary: 'created, although the agent had removed it' };
+  if (present.link !== undefined) return { summary: `it is a link to ${present.link} now` };
+  if (loaded.sha256 === present.sha256) return { summary: `it has ${accessText(present)} now` };
+  if ([loaded, present].some(({ mode }) => isPrivateFile(path, mode)))
+    return { summary: 'changed; other users may not read it, so it is not shown' };
+  const [before, after] = [loaded.bytes, present.bytes];
+  if (before === undefined || after === undefined) return { summary: "changed; the agent's copy is missing" };
+  if ([before, after].some((bytes) => bytes.length > comparedBytesMax || bytes.includes(0) || !isUtf8(bytes)))
+    return { summary: `changed from ${before.length} to ${after.length} bytes` };
+  const change = withMasks({ field: basename(realPathOf(path)), before: before.toString(), after: after.toString() });
+  return lineDiff(change, changedLinesMax);
+}
