@@ -49,19 +49,21 @@ const routerColumns: typeof columns = [...columns, { title: 'STATE', value: runn
 // Scripts count the columns, so this one comes last.
 const lacksColumn: Column<RunningConfig> = { title: 'LACKS', value: (row) => lackedPosition(row) || '-' };
 
+/** @param ref a name or an id. @throws QuorateError `not-found` */
+export async function routerIdOf(client: Session['client'], ref: string): Promise<string> {
+  const found = await getEntity(client, 'router', ref).catch(ignoring('not-found'));
+  if (found !== undefined) return found.entity.id;
+  if ((await allRouters(client)).some(({ id }) => id === ref)) return ref;
+  throw new QuorateError('not-found', `there is no router ${ref}`, 'List the routers: `quorate routers`.');
+}
+
 export function showRunningConfigs(
   context: CommandContext,
   { ref }: { readonly ref: string | undefined },
   { client }: Session,
 ): Promise<void> {
-  const idOf = async (wanted: string): Promise<string> => {
-    const found = await getEntity(client, 'router', wanted).catch(ignoring('not-found'));
-    if (found !== undefined) return found.entity.id;
-    if ((await allRouters(client)).some(({ id }) => id === wanted)) return wanted;
-    throw new QuorateError('not-found', `there is no router ${wanted}`, 'List the routers: `quorate routers`.');
-  };
   return printList(context, { watch: false }, async () => {
-    const router = ref === undefined ? undefined : await idOf(ref);
+    const router = ref === undefined ? undefined : await routerIdOf(client, ref);
     const configs = sortedRunning(await allRunningConfigs(client, { router }));
     if (configs.length > 0)
       return {

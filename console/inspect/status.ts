@@ -71,7 +71,8 @@ export function shownStatus(
   const { out } = context;
   const controllers = [...facts.nodes.values()].map((record) => record.status);
   const found = withRouterReasons(judged.reasons, facts, entities, {
-    undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
+    undo: ([change, ...part]) => [followUp(context, 'model undo', change), ...part].join(' '),
+    inspect: (router) => `\`${followUp(context, 'routers inspect', router)}\``,
     list: '`quorate routers --offline`',
     retry: (router) => `\`${followUp(context, 'routers retry', router)}\``,
     rollout: (verb, name) => `\`${rolloutCommand(context, verb, { name })}\``,

@@ -5,6 +5,7 @@ import { grantsAccess, listKeys } from '../../messaging/rules/registers/key-regi
 import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
+import { inspectionTimes } from '../../messaging/wire/schemas/inspection.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 
@@ -55,4 +56,10 @@ export async function enrolledRouters(client: ApiClient): Promise<ReadonlySet<st
   return new Set(
     entries?.flatMap((each) => (each.role === 'router' && grantsAccess(each, Date.now()) ? each.name : [])),
   );
+}
+
+/** The leader waits for the site, so the request must not be repeated meanwhile. */
+export function inspectRouter(client: Pick<ApiClient, 'request'>, router: string, signal?: AbortSignal) {
+  const attemptMs = 1.5 * inspectionTimes.timeoutMs;
+  return client.request('routers.inspect', { router }, { attemptMs, timeoutMs: attemptMs, signal });
 }

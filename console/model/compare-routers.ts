@@ -1,11 +1,12 @@
 /** `quorate diff --routers`: compares files with what their routers run. Pure. */
+import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { touchedTypesIn } from '../../messaging/rules/rollout/router-effects.js';
 import { byText, plural } from '../../messaging/util/words.js';
 import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { comparable, type Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
-import { formatAge } from '../presentation/format.js';
+import { formatAge, formatCount } from '../presentation/format.js';
 import { shortfallText } from '../presentation/running-configs.js';
 import { clean } from '../presentation/text.js';
 import type { DescribedConfigs } from '../reconcile/described-configs.js';
@@ -87,20 +88,44 @@ export function compareRouters({ held, position, after, described, rows }: Compa
 
 export const areAllCurrent = ({ count, current }: RouterComparison): boolean => count > 0 && current === count;
 
+/** More routers with the same cause share one line. JSON has all of them. */
+const listedMax = 5;
+
 export function comparisonLines({ count, current, differing, unknown, offline }: RouterComparison): readonly string[] {
   if (count === 0) return ['These files describe no enabled router with a config, and no config that one uses.'];
   const nameOf = ({ id, reportedMsAgo }: Omit<JudgedRouter, 'configs'>): string =>
     reportedMsAgo === undefined ? id : `${id} (offline, reported ${formatAge(reportedMsAgo)} ago)`;
-  const section = (title: string, routers: readonly JudgedRouter[]): readonly string[] => [
-    ...(routers.length > 0 ? [title] : []),
-    ...routers.flatMap((router) =>
-      router.configs.map(({ type, config, reason }) => clean(`  ${nameOf(router)}  ${config ?? type}: ${reason}`)),
-    ),
-  ];
+  const namesOf = (routers: readonly Omit<JudgedRouter, 'configs'>[]): readonly string[] => {
+    if (routers.length <= listedMax) return routers.map(nameOf);
+    const ages = routers.flatMap(({ reportedMsAgo }) => reportedMsAgo ?? []);
+    const age =
+      ages.length === 0
+        ? ''
+        : ` (${formatCount(ages.length)} offline, reported up to ${formatAge(ages.reduce((one, other) => Math.max(one, other)))} ago)`;
+    return [
+      `${namesText(
+        routers.map(({ id }) => id),
+        routers.length,
+      )}${age}`,
+    ];
+  };
+  const section = (title: string, routers: readonly JudgedRouter[]): readonly string[] => {
+    const all = routers.flatMap((router) => {
+      return router.configs.map(({ type, config, reason }) => ({ ...router, type, reason, name: config ?? type }));
+    });
+    const lines = [...Map.groupBy(all, ({ type, reason }) => `${type} ${reason}`).values()].flatMap((same) => {
+      const isShared = same.every(({ name }) => name === same[0]?.name);
+      return namesOf(same).map((names, at) => {
+        const { name, type, reason } = same[at] ?? {};
+        return clean(`  ${names}  ${isShared || same.length <= listedMax ? name : type}: ${reason}`);
+      });
+    });
+    return lines.length > 0 ? [title, ...lines] : [];
+  };
   return [
     ...section('Not current, or unhealthy:', differing),
     ...section('Unknown:', unknown),
-    ...(offline.length > 0 ? ['Current by their last report:', ...offline.map((each) => `  ${nameOf(each)}`)] : []),
+    ...(offline.length > 0 ? ['Current by their last report:', ...namesOf(offline).map((names) => `  ${names}`)] : []),
     `${current} of ${plural(count, 'router')} ${count === 1 ? 'is' : 'are'} current and not unhealthy.`,
   ];
 }

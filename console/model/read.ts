@@ -9,7 +9,7 @@ import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/ap
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
 import { rootsOfEntities, takeBlocks } from '../contents/copies.js';
-import { readPastChange } from '../model-access/past-change.js';
+import { listingOf, readPastChange } from '../model-access/past-change.js';
 import { readModel, type WholeModel } from '../model-access/read-model.js';
 import { didYouMean } from '../presentation/suggest.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
@@ -79,7 +79,7 @@ export async function readHistory(
   const changes: PastChange[] = [];
   for (let before: number | undefined; ;) {
     const wanted = Math.min(pageMax, limit - changes.length);
-    const page = await source({ kind, ref, before, limit: wanted, trimmed: true });
+    const page = await source({ kind, ref, before, limit: wanted, trimmed: true, ...listingOf(kind) });
     const recent = page.changes.filter(({ at }) => at >= since);
     changes.push(...recent);
     // The clocks of leaders may differ, so one older change does not end the search.
@@ -124,7 +124,7 @@ export function readWhole({ out, signal }: CommandContext, client: ApiClient): P
 /** Lets `use` read the journal of a snapshot, and leaves the file as it is. @throws QuorateError `snapshot-invalid`, `newer-schema` */
 export async function withSnapshotHistory(file: string, use: (source: HistorySource) => Promise<void>): Promise<void> {
   const { withModelOfSnapshot } = await import('../../node/storage/snapshots/as-model.js');
-  const { answerHistory } = await import('../../node/server/changes/past-changes.js');
+  const { answerHistory } = await import('../../node/server/changes/history-answer.js');
   return withModelOfSnapshot(file, (model) =>
     use(async (params) => {
       const page = await answerHistory(model, params);

@@ -11,6 +11,7 @@ import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
 import { loadUndoFiles } from '../contents/past-files.js';
 import { withFiles } from '../contents/views.js';
+import { writeIn } from '../model-access/past-change.js';
 import { formatCount, formatTime, plural } from '../presentation/format.js';
 import {
   changeText,
@@ -38,17 +39,22 @@ import { isRolloutLock, undoIntent } from '../write/undo-intent.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
   readonly change: string;
+  /** `KIND/NAME` */
+  readonly entity?: string | undefined;
   readonly only: boolean;
   readonly overwrite: boolean;
 }
 
 export async function undoChange(context: CommandContext, options: UndoOptions): Promise<ExitCode> {
-  const given = { ...options, requestId: options.requestId ?? newRequestId() };
-  return withSession(context, given, (session) =>
-    replanning(() =>
+  const requestId = options.requestId ?? newRequestId();
+  return withSession(context, options, async (session) => {
+    const { entity, change } = options;
+    const part = entity === undefined ? {} : { change: await writeIn(session.client, change, entity), only: true };
+    const given = { ...options, ...part, requestId };
+    return replanning(() =>
       runWrite(context, session, options, (hasAborted) => prepareUndo(context, session.client, given, hasAborted)),
-    ),
-  );
+    );
+  });
 }
 
 async function prepareUndo(
@@ -139,7 +145,7 @@ function planLines(context: CommandContext, plan: UndoPlan, hasStages = false): 
   const shown = mostUnusual(steps, steps.map(likenessOfStep), shownMax);
   const total = totalOf(counts);
   return [
-    `${out.style('bold', `Undo: ${changeText(change)}`)}${inTarget(context)}`,
+    `${out.style('bold', `Undo: ${changeText(change, true)}`)}${inTarget(context)}`,
     out.style('dim', `${formatPosition(change.position)}, by ${change.by}, ${formatTime(change.at)}`),
     '',
     ...(steps.length === 0 && plan.mayRun

@@ -18,6 +18,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { allRouters } from '../model-access/read-routers.js';
+import { editsText } from '../presentation/retry-checks.js';
 import { clean } from '../presentation/text.js';
 import { pollReports } from '../rollout/drive/poll-reports.js';
 import { waitDefaultMs } from '../rollout/flows/wait.js';
@@ -46,31 +47,15 @@ export async function retryRouters(
   given: { readonly id?: string; readonly waitTimeoutMs?: number },
   { client }: Session,
 ): Promise<void> {
-  const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
-
-  const named = namedRouters(await allRouters(client), given.id);
-  const before = named.filter(
-    (view) =>
-      needsRetry(reportOf(view)) || (given.id !== undefined && (isUnhealthyAgent(reportOf(view)) || onlyWaits(view))),
-  );
-  for (const line of editLines(before)) out.warn(line);
-  await ask(client, before);
-  const outcome = await out.during(
+  const { applied, unhealthy, edits } = await out.during(
     'Waiting for the routers',
-    pollReports<Outcome>(
-      async (elapsedMs) => {
-        const result = outcomeOf(before, await allRouters(client));
-        const dueInMs = timeoutMs - elapsedMs();
-        return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
-      },
-      { signal, pauseMinMs },
-    ),
+    retry(client, {
+      ...given,
+      signal,
+      onEdit: ({ router, ...drift }) => out.warn(clean(`${router} ${editsText(drift)}`)),
+    }),
   );
-  refuseFailure(outcome, timeoutMs);
-  refuseHolds(named);
-  const { applied, unhealthy } = outcome;
   for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
-  const edits = editsOf(before);
   const repaired = edits.length > 0 ? '; the drift is gone' : '';
   out.result({ applied, ...(edits.length > 0 && { edits }) }, () =>
     applied.length > 0
@@ -81,6 +66,39 @@ export async function retryRouters(
   );
 }
 
+interface Retry {
+  readonly id?: string | undefined;
+  readonly waitTimeoutMs?: number | undefined;
+  readonly signal: AbortSignal;
+  /** Called before the routers are asked, for each that will replace an edit by hand. */
+  readonly onEdit?: (edit: ReturnType<typeof editsOf>[number]) => void;
+}
+
+/** @throws QuorateError unless the routers have reported that the attempt has helped */
+export async function retry(
+  client: ApiClient,
+  { id, waitTimeoutMs: timeoutMs = waitDefaultMs, signal, onEdit }: Retry,
+) {
+  const named = namedRouters(await allRouters(client), id);
+  const before = named.filter(
+    (view) => needsRetry(reportOf(view)) || (id !== undefined && (isUnhealthyAgent(reportOf(view)) || onlyWaits(view))),
+  );
+  const edits = editsOf(before);
+  for (const edit of edits) onEdit?.(edit);
+  await ask(client, before);
+  const outcome = await pollReports<Outcome>(
+    async (elapsedMs) => {
+      const result = outcomeOf(before, await allRouters(client));
+      const dueInMs = timeoutMs - elapsedMs();
+      return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
+    },
+    { signal, pauseMinMs },
+  );
+  refuseFailure(outcome, timeoutMs);
+  refuseHolds(named);
+  return { applied: outcome.applied, unhealthy: outcome.unhealthy, edits };
+}
+
 const onlyWaits = (view: RouterView): boolean =>
   view.applied?.window?.waiting !== undefined && !needsRetry(reportOf(view)) && !isUnhealthyAgent(reportOf(view));
 
@@ -88,13 +106,6 @@ function editsOf(routers: readonly RouterView[]) {
   return routers.flatMap((view) => {
     const drift = view.online ? reportOf(view)?.drift : undefined;
     return drift === undefined ? [] : { router: view.id, ...drift };
-  });
-}
-
-function editLines(routers: readonly RouterView[]): readonly string[] {
-  return editsOf(routers).map(({ router, files, keptIn }) => {
-    const copy = keptIn ? `it keeps edited contents in ${keptIn.join(', ')}` : 'it reports no copy of them';
-    return clean(`${router} will replace the changes made by hand to ${files.join(', ')}; ${copy}`);
   });
 }
 

@@ -4,6 +4,7 @@ import { hasReferences } from '../../messaging/contents/references.js';
 import { hasLines, isTextChange, lineDiff } from '../../messaging/rules/model/line-diff.js';
 import { visibleLine, visibleProse } from '../../messaging/util/escapes.js';
 import { nextOfConfig } from '../../messaging/wire/kinds/config.js';
+import { formatPosition } from '../../messaging/wire/position.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/wire/schemas/changes.js';
 import { withFileChanges } from '../contents/file-changes.js';
 import { changedPlaces } from './changed-places.js';
@@ -39,9 +40,10 @@ export function undoPartsText(total: number): string {
  * Describes a change, as in `updated router edge-1: cost 5 → 6`, or `created 240 routers` for a command that changed
  * several entities.
  */
-export function changeText(change: PastChange): string {
+export function changeText(change: PastChange, isInPlan = false): string {
+  const part = change.partOf === undefined ? '' : `[part of ${formatPosition(change.partOf)}] `;
   const undo = change.undoes === undefined ? '' : `[undo of ${change.undoes}] `;
-  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${change.now ? '[now] ' : ''}${undo}${messageText(change)}${effectText(change)}`;
+  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${change.now ? '[now] ' : ''}${part}${undo}${messageText(change)}${effectText(change, isInPlan)}`;
 }
 
 /** The message of a change in quotes, followed by a space. Empty if it has none. */
@@ -53,12 +55,13 @@ export function whyNoBefore({ tooLarge }: PastChange): string {
   return tooLarge === true ? 'does not fit into one NATS message with the rest of the answer' : 'is not kept';
 }
 
-function effectText(change: PastChange): string {
+/** @param isInPlan the plan of an undo leaves large values out, although they are kept */
+function effectText(change: PastChange, isInPlan: boolean): string {
   const { counts, type, entity } = change;
   if (totalOf(counts) > 1) return countsText(counts);
   const fields = type === 'updated' ? shownFieldsOf(change) : [];
   const what = `${type} ${entity.kind} ${entity.name}`;
-  if (change.trimmed === true) return `${what}: its values are not kept`;
+  if (change.trimmed === true) return isInPlan ? what : `${what}: its values are not kept`;
   if (fields === null) return `${what}: its previous version ${whyNoBefore(change)}`;
   // The last stage of a rollout moves the staged data to `data`, which would show the same change twice.
   const hasData = fields.some(({ field }) => /^(spec\.)?data\b/.test(field));

@@ -11,9 +11,8 @@ import {
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
 import { waitingText } from '../../messaging/rules/rollout/windows.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
+import type { Rejections, SuggestedUndo } from '../../messaging/wire/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { rolloutsOf } from '../../messaging/wire/schemas/status.js';
@@ -34,8 +33,9 @@ export function rejectingRouters(facts: ClusterFacts): number {
 
 /** The commands in remedies, in the syntax of the command line or of the palette. */
 export interface RouterCommands {
-  /** @param only whether the other changes of the same command must be left alone */
-  readonly undo: (change: string, only: boolean) => string;
+  /** @param operands see {@link undoOperands} */
+  readonly undo: (operands: readonly string[]) => string;
+  readonly inspect: (router: string) => string;
   readonly list: string;
   /** The name that a sentence uses for a router. Default: its id. */
   readonly nameOf?: (router: string) => string;
@@ -78,7 +78,7 @@ export function withRouterReasons(
     add(
       'routers-unhealthy',
       `${who(unhealthy.count, 'is', 'are')} unhealthy (${causesOf(unhealthy, commands)}).`,
-      `Check the service that the router's health check tests. See ${commands.list}.`,
+      `See why with ${commands.inspect(unhealthy.routers[0]?.router ?? 'ID')}. If a program is down, its agent reloads it with ${retryText(commands, unhealthy.count, unhealthy.routers[0]?.router)}.`,
     );
   if (duplicated !== undefined)
     add(
@@ -100,8 +100,14 @@ export function withRouterReasons(
     rollout: (verb) => commands.rollout(verb, rollouts.length > 1 ? name : undefined),
   });
   found.unshift(...rollouts.map((each) => rolloutReason(each, leader?.at ?? 0, naming(each))));
-  return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
+  const { risks = [], others = [] } = Object.groupBy(reasons, ({ code }) =>
+    standingRisks.includes(code) ? 'risks' : 'others',
+  );
+  return found.length === 0 ? reasons : worstFirst([...others, ...found, ...risks]);
 }
+
+/** These describe how the cluster was set up, so they rank below a trouble of the same level that affects a site now. */
+const standingRisks = ['single-voter', 'even-voters', 'standalone', 'few-nats-servers'];
 
 type RouterTroubles = NodeStatus['routers'];
 
@@ -136,7 +142,7 @@ function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>,
     level: 'warn',
     node: null,
     sentence: `${who(count, 'has', 'have')} files that were changed or deleted outside the agent (${causesOf({ routers: causes, count }, commands)}).`,
-    remedy: `Copy any edit that you need into the config, then overwrite the files with ${retryText(commands, count, routers[0]?.router)}.`,
+    remedy: `See the edits with ${commands.inspect(routers[0]?.router ?? 'ID')}. Copy any that you need into the config, then overwrite the files with ${retryText(commands, count, routers[0]?.router)}.`,
   };
 }
 
@@ -177,11 +183,22 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
       : '';
   if (undo === undefined)
     return { ...about, remedy: `${retry}Correct the ${kind}, or remove the cause on the router.` };
-  const change = formatPosition(undo.change);
+  const operands = undoOperands(entity, undo);
   const reach = `${reachVerbs[undo.effect]} 1 ${kind}`;
-  const remedy = `${retry}Correct the ${kind}, or undo the change (${reach}): ${commands.undo(change, undo.only)}`;
-  // The console's quick fix for `change` undoes the whole command.
-  return undo.only ? { ...about, remedy } : { ...about, remedy, change };
+  const remedy = `${retry}Correct the ${kind}, or undo the change (${reach}): ${commands.undo(operands)}`;
+  return { ...about, remedy, change: operands.join(' ') };
+}
+
+/**
+ * A change is named by the last write of its command, as in the history. If that command has changed other entities too, the
+ * entity follows as `KIND/ID`. A leader of 0.12.0 gives only the position of the one write.
+ */
+export function undoOperands(
+  { kind, id }: { readonly kind: string; readonly id: string },
+  { change, command, only }: SuggestedUndo,
+): readonly string[] {
+  if (!only) return [formatPosition(change)];
+  return command === undefined ? [formatPosition(change), '--only'] : [formatPosition(command), `${kind}/${id}`];
 }
 
 function retryText({ retry }: RouterCommands, count: number, first = 'ID'): string {
@@ -204,9 +221,4 @@ function causesOf({ routers, count }: Some<RouterReason>, { nameOf = String }: R
 
 function who(count: number, singular: string, several: string): string {
   return `${plural(count, 'router')} ${count === 1 ? singular : several}`;
-}
-
-/** How the console, which has no key for it, names the command that asks a router for another attempt. */
-export function retryInShell(router: string): string {
-  return `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
 }

@@ -28,6 +28,7 @@ import { Change } from './dialogs/change.js';
 import { NewController } from './dialogs/new-controller.js';
 import { Help, Menu, Palette } from './dialogs/overlays.js';
 import { ProcessDialog } from './dialogs/process.js';
+import { Retry } from './dialogs/retry.js';
 import { Stages } from './dialogs/stages.js';
 import { Waiting } from './dialogs/waiting.js';
 import { OperationScreen, Preparing, type Records, Workflow } from './dialogs/workflow.js';
@@ -112,6 +113,8 @@ function Body({ state }: { readonly state: State }) {
       return <Change target={targetOf(state)} dialog={overlay} />;
     case 'stages':
       return <Stages dialog={overlay} target={targetOf(state)} />;
+    case 'retry':
+      return <Retry target={targetOf(state)} dialog={overlay} />;
     case 'undo':
       return <Undo target={targetOf(state)} dialog={overlay} />;
   }
@@ -139,7 +142,16 @@ function Screen({ state }: { readonly state: State }) {
     case 'routers':
       return <Routers pane={paneOf(state, 'routers')} facts={factsOf(state)} routers={state.routers} />;
     case 'router':
-      return <Router facts={factsOf(state)} routers={state.routers} running={state.running} router={place.router} />;
+      return (
+        <Router
+          facts={factsOf(state)}
+          routers={state.routers}
+          running={state.running}
+          router={place.router}
+          site={state.site}
+          mayAsk={state.access === 'admin'}
+        />
+      );
     case 'model':
       return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
     case 'entity':

@@ -70,6 +70,7 @@ export const changeTimeoutMs = 10_000;
 /** Timeout of an undo, which may consist of thousands of changes. */
 export const undoTimeoutMs = 60_000;
 export const changesPageLimit = 500;
+export const changesFirstLimit = 50;
 /** The list of changes has room for the whole journal, unless most of its entities are large. */
 export const changesMax = 200_000;
 export const changeBytesMax = 128 * 1024 * 1024;

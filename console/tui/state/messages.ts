@@ -19,6 +19,7 @@ import type { ManagedProcess, ProcessRequest } from './processes.js';
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
 export type Request =
   | Asking<'routers.list'>
+  | Asking<'routers.inspect'>
   | Asking<'routers.rollout'>
   | Asking<'routers.rejections'>
   | Asking<'rollout.get'>
@@ -89,6 +90,11 @@ export interface KeyPress {
   readonly text: string;
 }
 
+interface Retried {
+  readonly applied: readonly string[];
+  readonly unhealthy: readonly { readonly reason: string }[];
+}
+
 /** Messages about clusters other than the shown one. */
 export type Answered =
   | { readonly type: 'contexts'; readonly views: readonly ContextView[] }
@@ -118,6 +124,7 @@ export type Message =
   /** The program that opened the console reports a problem of its own. */
   | { readonly type: 'problem'; readonly error: WireError }
   | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach | SettledEdit> }
+  | { readonly type: 'retried'; readonly router: string; readonly number: number; readonly outcome: Outcome<Retried> }
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
   | {
       readonly type: 'rollout-started';
@@ -176,6 +183,8 @@ export type Effect =
       readonly sizes: readonly StageSize[];
       readonly bakeMs: number;
     }
+  /** Asks a router for another attempt, and waits for its report; answered by `retried`. */
+  | { readonly type: 'retry-router'; readonly router: string; readonly number: number }
   /** Answered by `rollout-started`. */
   | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
   /** Hands a rollout to the leader; answered by `rollout-driven`. */

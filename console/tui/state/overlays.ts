@@ -9,6 +9,7 @@ import type { OperationParameters, ParametersView } from '../../../messaging/wir
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
+import type { RetryCheck } from '../../presentation/retry-checks.js';
 import type { CheckedUndo, PreparedEdit, Reach } from '../../write/dialogs.js';
 import type { TextInput } from './input/text-input.js';
 
@@ -101,6 +102,7 @@ export type Overlay =
   | ChangeOverlay
   | StagesOverlay
   | UndoOverlay
+  | RetryOverlay
   | PreparingOverlay
   | WaitingOverlay
   | ProcessOverlay
@@ -176,10 +178,22 @@ export type ChangePhase =
   /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
   | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
 
+export interface RetryOverlay extends Dialog {
+  readonly kind: 'retry';
+  readonly router: string;
+  readonly name: string;
+  readonly phase:
+    | { readonly step: 'shown'; readonly checks: readonly RetryCheck[] }
+    | { readonly step: 'waiting'; readonly since: number }
+    | { readonly step: 'failed'; readonly error: WireError };
+}
+
 export interface UndoOverlay extends Dialog {
   readonly kind: 'undo';
   /** The position of the change, formatted as text. */
   readonly change: string;
+  /** What the change is called, if `change` is only one write of it. */
+  readonly name?: string | undefined;
   /** Whether to undo only this entity's change, and not the other changes of the same command. */
   readonly only: boolean;
   /** Later changes up to this index may be overwritten. If it is 0, none may be. */

@@ -6,6 +6,7 @@
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/change.js';
 import { editFileOf, withKeptEdit } from './actions/kept-edit.js';
+import { takeRetried } from './actions/retry.js';
 import { showStagePlan, takeRolloutDriven, takeRolloutEnded, takeRolloutStarted } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
@@ -24,6 +25,7 @@ import { pollRejections, pollRollout, takeRejections, takeRollout, takeStagedRol
 import { pollRouterEntities, takeRouterEntities } from './data/router-entities.js';
 import { pollRouters, takeRouters } from './data/routers.js';
 import { pollRunning, takeRunning } from './data/running-configs.js';
+import { pollSite, takeSite } from './data/site.js';
 import {
   onRestoreFileRead,
   pollPreparing,
@@ -84,6 +86,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return takeEdited(state, message);
     case 'write-checked':
       return takeChecked(state, message);
+    case 'retried':
+      return [takeRetried(state, message), []];
     case 'stages-planned':
       return [showStagePlan(state, message), []];
     case 'rollout-started':
@@ -140,6 +144,8 @@ function answer(state: State, message: Answer): Step<State> {
   switch (message.verb) {
     case 'routers.list':
       return message.request.params.configs ? [takeRunning(state, message), []] : takeRouters(state, message);
+    case 'routers.inspect':
+      return [takeSite(state, message), []];
     case 'routers.rollout':
       return [takeRollout(state, message), []];
     case 'rollout.get':
@@ -217,6 +223,7 @@ const polls: readonly ((state: State) => Step<State>)[] = [
   pollRollout,
   pollRejections,
   pollRunning,
+  pollSite,
   pollHistory,
   pollPastMetrics,
   pollOperations,

@@ -17,6 +17,7 @@ const inPalette: readonly (readonly [shell: RegExp, palette: string])[] = [
   [/^model history$/u, 'changes'],
   [/^status$/u, 'overview'],
   [/^rollout status$/u, 'rollout'],
+  [/^routers ((?:retry|inspect) \w[\w-]*)$/u, '$1'],
   [/^routers adopt$/u, 'adopt'],
   [/^routers --offline$/u, 'routers offline'],
   [/^snapshot create$/u, 'snapshot'],

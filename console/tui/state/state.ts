@@ -9,6 +9,7 @@ import type { WireError } from '../../../messaging/wire/errors.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
+import type { Inspection, Unanswered } from '../../../messaging/wire/schemas/inspection.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
@@ -78,6 +79,19 @@ export interface RunningData extends Poll {
   readonly of: { readonly router?: string | undefined; readonly config?: string | undefined };
   readonly rows: readonly RunningConfig[];
 }
+
+/** The answer of the agent whose screen is open. */
+export interface SiteData extends Poll {
+  readonly router?: string | undefined;
+  /** What its report said when it was asked. */
+  readonly trouble?: string;
+  readonly inspection?: Inspection | undefined;
+  readonly unanswered?: Unanswered | undefined;
+  /** The timestamp of the answer. */
+  readonly at: number;
+}
+
+export const unaskedSite: SiteData = { ...unread, at: 0 };
 
 export interface EventData {
   /** The most recent events, newest first. Their number is limited. */
@@ -360,6 +374,7 @@ export interface State extends Given {
   readonly rollout: RolloutData;
   readonly rejections: RejectionData;
   readonly running: RunningData;
+  readonly site: SiteData;
   readonly events: EventData;
   readonly history: HistoryData;
   readonly pastMetrics: PastMetrics;
@@ -408,6 +423,7 @@ export function initialState({
     rollout: { ...unread, of: null, value: null },
     rejections: { ...unread, entities: [] },
     running: { ...unread, of: {}, rows: [] },
+    site: unaskedSite,
     events: { rows: [], heard: 0, duplicates: 0, paused: null },
     history: { ...unread, rare: [], frequent: [], keptSince: null, completeSince: 0, isPartial: false },
     pastMetrics: { ...unread, settled: [] },

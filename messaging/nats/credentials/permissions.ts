@@ -77,8 +77,10 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
 const allVerbs = (Object.keys(apiVerbs) as readonly ApiVerb[]).filter((verb) => subjectVerbOf(verb) === verb);
 /** These change only a temporary file of the controller, and reveal nothing that other reads do not. */
 const downloadVerbs: readonly ApiVerb[] = ['snapshot.open', 'snapshot.read'];
+/** This changes nothing, but reveals what only the sites have. */
+const adminReads: readonly ApiVerb[] = ['routers.inspect'];
 export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter(
-  (verb) => !apiVerbs[verb].changes || downloadVerbs.includes(verb),
+  (verb) => (!apiVerbs[verb].changes && !adminReads.includes(verb)) || downloadVerbs.includes(verb),
 );
 
 const asked =

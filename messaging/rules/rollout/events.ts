@@ -3,6 +3,7 @@
 import { formatDuration, plural } from '../../util/words.js';
 import { shortened } from '../../wire/kinds/document.js';
 import type { clusterEventTypes } from '../../wire/schemas/events.js';
+import { rolloutListedMax } from '../../wire/schemas/rollout.js';
 import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
 import { excusedText } from './report-verdict.js';
 import { waitingText } from './windows.js';
@@ -62,7 +63,12 @@ function stageOf({ stage, stages }: StagedRollout): string {
 export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
   if (isUnfinished(rollout)) return undefined;
   const { id, title, startedBy, startedAt, stages, stage, position, reason, kept } = rollout;
-  const facts = { id, title, startedBy, startedAt, stages, stage, position };
+  const { message: changeMessage, failedOn = [] } = rollout;
+  const facts = {
+    ...{ id, title, startedBy, startedAt, stages, stage, position },
+    ...(changeMessage !== undefined && { changeMessage }),
+    ...(failedOn.length > 0 && { failedOn: failedOn.slice(0, rolloutListedMax) }),
+  };
   if (rollout.state === 'completed')
     return {
       ...facts,

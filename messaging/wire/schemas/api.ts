@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { logLevels } from '../../util/log-line.js';
 import type { WireError } from '../errors.js';
-import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
+import { identifierSchema, nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
@@ -14,6 +14,7 @@ import { contentVerbs } from './contents.js';
 import { wireErrorSchema } from './error.js';
 import { historyPageSchema, historyParamsSchema, journalCutSchema } from './history.js';
 import { hostRegisterSchema } from './hosts.js';
+import { inspectionSchema, inspectionVersion, unansweredSchema } from './inspection.js';
 import { keyEntrySchema, keyHolderSchema, keyPageMax } from './keys.js';
 import {
   entityDraftSchema,
@@ -204,6 +205,20 @@ export const apiVerbs = {
     params: none,
     result: rejectionsSchema,
   },
+  'routers.inspect': {
+    summary:
+      'Asks an agent about its programs, their last commands and their files. Only an administrator may send it. Without an answer, the result has the last report and the reason.',
+    to: 'leader',
+    changes: false,
+    since: inspectionVersion,
+    params: z.object({ router: identifierSchema }),
+    result: z.object({
+      router: routerViewSchema,
+      configs: z.array(runningConfigSchema),
+      inspection: inspectionSchema.optional(),
+      unanswered: unansweredSchema.optional(),
+    }),
+  },
   'routers.retry': {
     summary:
       'Asks routers to try the changes that they reject again, and to render drifted files again. An unhealthy agent reloads its program. The request does not change the model.',
@@ -392,6 +407,10 @@ export const apiVerbs = {
         trimmed: z.boolean().optional(),
         /** Leaves the tags and the spec out of `entity`, which makes room for the `before` of a change with `tooLarge`. */
         onlyBefore: z.boolean().optional(),
+        /** For a router: also lists the changes of its configs that have given it other data. */
+        withConfigs: z.boolean().optional(),
+        /** For a config or a router: also fills in `partOf`. */
+        named: z.boolean().optional(),
         limit: z.int().min(1).max(500).default(50),
       })
       .refine(({ kind, ref }) => (kind === undefined) === (ref === undefined), {

@@ -23,6 +23,8 @@ export const pastChangeSchema = z.object({
   requestId: z.string(),
   /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   by: z.string(),
+  /** Only with `named`: the position of the last write of its command, if that is another. It is the name of the whole change. */
+  partOf: positionSchema.optional(),
   /** The operator's `--message`. */
   message: z.string().optional(),
   /** For an undo: the position of the change that it has taken back, such as `r42@3`. */

@@ -323,6 +323,8 @@ export const rolloutParamsSchema = z.object({
 export const suggestedUndoSchema = z.object({
   /** Position of the change that caused the rejection. */
   change: positionSchema,
+  /** With `only`, for a config or a router: the position of the last write of its command, by which the history lists it. */
+  command: positionSchema.optional(),
   /** True if its command changed other entities too, so that `model.undo` needs `only`. */
   only: z.boolean(),
   /** What the undo does to the entity. */

@@ -297,5 +297,9 @@ export const endedRolloutSchema = stagedRolloutSchema
     outcome: z.string(),
     /** The outcome and its cause, for operators. */
     message: z.string(),
+    /** The operator's `--message`. */
+    changeMessage: z.string().optional(),
+    /** The first of the routers on which it has failed. */
+    failedOn: z.array(z.string()).optional(),
   });
 export type EndedRollout = z.infer<typeof endedRolloutSchema>;

@@ -3,6 +3,7 @@
 import { Idempotency } from '../changes/idempotency.js';
 import type { Context } from '../context/index.js';
 import type { BaselineBarrier } from '../leader/baseline-barrier.js';
+import { ConfigHistory } from '../rollouts/config-history.js';
 import { ReportCounter } from '../rollouts/report-counter.js';
 import type { RolloutTimer } from '../rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
@@ -37,14 +38,15 @@ export function createHandlers(
   const writer = createWriter(context, serving, deps.keyRegister);
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(context.storage.model, () => context.clock.monotonicMs());
+  const history = new ConfigHistory(context.storage, () => context.clock.monotonicMs());
   const rollouts = rolloutVerbs(context, serving, writer, counter, deps);
   const handlers: ApiHandlers = {
     ...diagnosisVerbs(context, serving, repeats, deps),
-    ...readVerbs(context, serving, writer),
+    ...readVerbs(context, serving, writer, history),
     ...writeVerbs(serving, writer),
     ...contentVerbs(context, serving),
     ...undoVerbs(context, serving, writer, repeats, deps.history),
-    ...routerVerbs(context, serving, counter),
+    ...routerVerbs(serving, counter, history),
     ...rollouts.verbs,
     ...keyVerbs(context, serving, deps),
     ...snapshotVerbs(context, serving, repeats, deps),

@@ -22,6 +22,8 @@ import { changesBack, changesOf, firstOf } from './past-changes.js';
 export interface LastChange {
   readonly row: ChangeRow;
   readonly hasOthers: boolean;
+  /** The row of the command's last write. */
+  readonly lastIndex: number;
 }
 
 interface Rejecting {
@@ -93,8 +95,9 @@ export async function lastChangeOf(model: ModelStore, { kind, id }: Rejection): 
   if (row === undefined) return undefined;
   const command = commandIdOf(row);
   for await (const other of changesBack(model, { requestText: command }))
-    if (other.index !== row.index && commandIdOf(other) === command) return { row, hasOthers: true };
-  return { row, hasOthers: false };
+    if (other.index !== row.index && commandIdOf(other) === command)
+      return { row, hasOthers: true, lastIndex: Math.max(other.index, row.index) };
+  return { row, hasOthers: false, lastIndex: row.index };
 }
 
 function isCause(
@@ -150,6 +153,12 @@ function isHarmless(model: ModelStore, row: ChangeRow): boolean {
   return type !== 'created' || (kind !== 'router' && model.referrers(kind, id, 1).length === 0);
 }
 
-function undoOf(model: ModelStore, { row, hasOthers }: LastChange): SuggestedUndo {
-  return { change: positionOfRow(requireMeta(model), row.index), only: hasOthers, effect: undoneAs[row.type] };
+function undoOf(model: ModelStore, { row, hasOthers, lastIndex }: LastChange): SuggestedUndo {
+  const at = (index: number) => positionOfRow(requireMeta(model), index);
+  return {
+    change: at(row.index),
+    ...(hasOthers && ['config', 'router'].includes(row.entity.kind) && { command: at(lastIndex) }),
+    only: hasOthers,
+    effect: undoneAs[row.type],
+  };
 }

@@ -28,6 +28,7 @@ const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get' | `content.${st
   'history.list': 8,
   'routers.rollout': 8,
   'routers.rejections': 4,
+  'routers.inspect': 64,
   'model.history': 4,
   'model.plan-undo': 2,
   'members.list': 512,

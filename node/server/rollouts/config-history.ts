@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isRevertId } from '../../../messaging/wire/identifiers.js';
 import { configIdsOf, dataHashOf, nextOfConfig, typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import type { Position } from '../../../messaging/wire/position.js';
-import type { Content } from '../../../messaging/wire/schemas/changes.js';
+import type { Content, PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { ConfigChange } from '../../../messaging/wire/schemas/running-configs.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
@@ -54,6 +54,24 @@ const turnMsMax = 10;
 /** A visit ends after this time, so that its answer comes before the client repeats the request. */
 const visitMsMax = 500;
 const unknownData: Data = { hash: undefined, command: undefined };
+
+/** Gives each write that is not the last of its command the name of that command. */
+export async function withCommands(
+  history: ConfigHistory,
+  model: Pick<ModelStore, 'outcomeOf'>,
+  changes: readonly PastChange[],
+): Promise<PastChange[]> {
+  let named = [...changes];
+  await history.visit([{ id: '' }], () => {
+    named = changes.map((change) => {
+      const row = model.outcomeOf(change.requestId);
+      const last = row && row.type !== 'refused' ? history.changeOf(commandIdOf(row))?.position : undefined;
+      return last === undefined || last.index === change.position.index ? change : { ...change, partOf: last };
+    });
+    return false;
+  });
+  return named;
+}
 
 export class ConfigHistory {
   readonly #storage: { readonly model: ModelStore };

@@ -43,6 +43,7 @@ import {
   refusalByModel,
   refusalOf,
 } from './greeting/hello.js';
+import { isInspection, RouterInspections } from './inspections.js';
 import { serviceLimits as limits } from './limits.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { Keepalives } from './presence/keepalives.js';
@@ -60,6 +61,7 @@ export class RouterService {
   /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
   readonly reports: RouterReports;
   readonly roster: Roster;
+  readonly inspections: RouterInspections;
   readonly #options: RouterServiceOptions;
   readonly #now: () => number;
   readonly #heartbeatMs: number;
@@ -122,6 +124,7 @@ export class RouterService {
       isPlainOnly: (router) => this.#presence.isPlainOnly(router),
     });
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
+    this.inspections = new RouterInspections(this.#messages, (router, direct) => this.#tell(router, direct));
     this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.views.holdings(this.#now()) });
     this.#subscribeAll();
     this.roster = new Roster({ ...shared, presence: this.#presence, keepalives: this.#keepalives });
@@ -274,7 +277,9 @@ export class RouterService {
         this.#messages.observe(message, () => this.#onHeartbeat(message)),
       ),
       this.#messages.subscribe(subjects.routerRequests('alert'), (message) =>
-        this.#messages.observe(message, () => this.#alerts.receive(message)),
+        this.#messages.observe(message, () =>
+          (isInspection(message) ? this.inspections : this.#alerts).receive(message),
+        ),
       ),
       // The leader's events bypass the queue, so that they stay in order and are not dropped when routers fill it.
       this.#options.connection.subscribe(subjects.event('router.>'), {

@@ -521,6 +521,11 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   router: { schema: routerDryRunSchema, source: 'routerDryRunSchema', note: 'Only `--dry-run` prints a result.' },
   'router rotate': { schema: local.routerRotateSchema, source: 'routerRotateSchema' },
   'routers configs': { schema: z.object({ configs: z.array(runningConfigSchema) }), source: 'runningConfigSchema' },
+  'routers inspect': {
+    schema: apiVerbs['routers.inspect'].result.extend({ at: z.number() }),
+    source: 'inspectionSchema',
+    note: 'The ages count back from `at`, the time of the answer on this machine.',
+  },
   'routers retry': { schema: routersRetrySchema, source: 'routersRetrySchema' },
   'routers retire': { schema: local.routersRetireSchema, source: 'routersRetireSchema', withFlag: keyChecks },
   'auth list': { schema: local.authListSchema, source: 'authListSchema' },

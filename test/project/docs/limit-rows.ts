@@ -14,6 +14,7 @@ import { selectorTermsMax } from '../../../messaging/rules/model/selector.js';
 import { messageBytesMax } from '../../../messaging/wire/change-message.js';
 import { dataBytesMax, documentDepthMax, smallDocumentBytesMax } from '../../../messaging/wire/kinds/document.js';
 import { roleAttributesMax, rolesMax } from '../../../messaging/wire/kinds/kind.js';
+import { inspectionBytesMax, inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
 import { configTypesReportedMax } from '../../../messaging/wire/schemas/rollout.js';
 import { bakeMsMax } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { addressesMax, controllersMax } from '../../../messaging/wire/schemas/router.js';
@@ -182,6 +183,11 @@ export const rateLimitRows: Rows = [
     "size of a router's message, and of a status",
     `${size(serviceLimits.messageBytesMax)} and ${size(statusBytesMax)}`,
     'a request gets `too-large`; other messages are dropped and counted',
+  ],
+  [
+    'inspections of one site',
+    `one in ${inspectionTimes.pauseMs / 1000} s, of at most ${size(inspectionBytesMax)}; the leader waits ${inspectionTimes.timeoutMs / 1000} s for it`,
+    'a further request waits, and a longer answer is shortened. Without an answer, the last report is shown',
   ],
   ['statuses of one controller', `${statusesPerSecondMax} a second`, 'dropped and counted'],
   [

@@ -89,6 +89,7 @@ test('the model, rollouts and backups', async (t) => {
       `rollout ${end} --yes`,
     );
   }
+  await run('routers inspect r1');
   await run('rollout policy show', 'routers', 'routers configs', 'routers retry', 'status', 'members', 'verify');
   await run(
     'events --since 1h --no-follow',

@@ -69,6 +69,13 @@ test('a change that it may make only in part fails in its dry run, and before it
   t.like(await admin(`apply -f ${file} --dry-run`), { code: 0 });
 });
 
+test('it may not inspect a site, which an administrator may', async (t) => {
+  await admin('model create router --id far --name far');
+  t.regex((await ci('routers inspect far')).stderr, /admin/);
+  t.like(await ci('routers inspect far'), { code: 1, stdout: '' });
+  t.regex((await admin('routers inspect far')).stdout, /The router is offline/);
+});
+
 test('it may give a window, and --now', async (t) => {
   const file = fileOf('{kind: router, name: night, spec: {window: "22:00-06:00 UTC"}}');
   t.like(await ci(`apply -f ${file} --now`), { code: 0 });

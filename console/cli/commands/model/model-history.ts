@@ -17,7 +17,7 @@ import { formatTime } from '../../../presentation/format.js';
 import { cutNotes } from '../../../presentation/journal-cut.js';
 import { fieldsOf, fieldText, shownFieldsOf, shownValue, whyNoBefore } from '../../../presentation/past-changes.js';
 import { clean } from '../../../presentation/text.js';
-import { integer, path, text } from '../../../presentation/value-schemas.js';
+import { anyText, integer, path, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
 import { type CommandContext, usageError } from '../../../terminal/context.js';
 import { diffLines } from '../../../terminal/diff-lines.js';
@@ -44,7 +44,7 @@ export const modelHistoryCommand = defineCommand({
   path: ['model', 'history'],
   summary: 'Show who changed the model, what, and when',
   description:
-    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history, and the output then names the backup that has it.',
+    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. The history of a router includes the changes of its configs that have given it other data. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history, and the output then names the backup that has it.',
   args: {
     kind: optionalKindArgument,
     ref: optionalRefArgument,
@@ -75,7 +75,7 @@ export const modelHistoryCommand = defineCommand({
   },
   examples: {
     'The last changes': 'quorate model history',
-    'Who changed this router?': 'quorate model history router edge-1',
+    'What has changed at this site?': 'quorate model history router edge-1',
     'Before a restore, without a cluster': 'quorate model history --since 90d --from backup.snapshot',
     'What alice did': 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
   },
@@ -203,6 +203,12 @@ export const modelUndoCommand = defineCommand({
       'Position of the change, such as r42@3, from `quorate model history`; or its request id',
       text(changeNameSchema),
     ),
+    entity: argument({
+      placeholder: 'KIND/NAME',
+      required: false,
+      describe: 'Undo only what the change did to this config or router, such as config/web',
+      schema: anyText.optional(),
+    }),
   },
   settings: {
     only: switchSetting({

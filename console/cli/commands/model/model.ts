@@ -12,6 +12,7 @@ import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { didYouMean } from '../../../presentation/suggest.js';
+import { clean } from '../../../presentation/text.js';
 import { integer } from '../../../presentation/value-schemas.js';
 import { readCluster } from '../../../session/cluster-view.js';
 import { withSession } from '../../../session/session.js';
@@ -140,6 +141,7 @@ export const modelGetCommand = defineSessionCommand({
   async run(context, given, { client }) {
     const { out } = context;
     const found = await out.during('Asking the leader', getEntity(client, given.kind, given.ref, given.stale));
+    if (out.format === 'name') return out.print(clean(found.entity.name));
     await out.during('Fetching its files', loadAllFiles(client, found.entity));
     const shown = withFiles(found);
     out.result(shown, () => (out.json ? '' : entityYaml(shown.entity).trimEnd()));

@@ -123,7 +123,9 @@ export const routerCommand = defineCommand({
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
-      const log = routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel);
+      const { RecentLog } = await import('../../../agent/inspection.js');
+      const recent = new RecentLog();
+      const log = recent.tee(routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel));
       const expiry = new ExpiryWatch({
         files: credentials,
         now: Date.now,
@@ -141,6 +143,7 @@ export const routerCommand = defineCommand({
         ...options,
         signal: daemon.stop,
         log,
+        inspect: () => agent.inspect(recent),
         onClient: (client) => agent.attach(client),
       });
       await agent.idle();

@@ -4,6 +4,7 @@ import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { showRunningConfigs } from '../../../inspect/running-configs.js';
+import { showSite } from '../../../inspect/site.js';
 import { allOfKind, allRouters, pageLimit } from '../../../model-access/read-routers.js';
 import { retireRouter } from '../../../operations/retire-router.js';
 import { retryRouters } from '../../../operations/retry-routers.js';
@@ -213,6 +214,20 @@ const routersConfigsCommand = defineSessionCommand({
   run: showRunningConfigs,
 });
 
+const routersInspectCommand = defineSessionCommand({
+  path: ['routers', 'inspect'],
+  summary: 'Ask an agent about its programs, their last commands and their files',
+  description:
+    "For each program, it shows the change that it runs, its health, the last `render`, `check`, `reload` and `health`, the edits by hand, and the foreign files in its folder. The end of the agent's log follows. Private text is hidden. It needs an administrator's key. A router that is offline, or that cannot be asked, shows its last report.",
+  args: { ref: requiredArgument('ID', 'Name or id of the router', anyText) },
+  settings: clientSettings,
+  examples: {
+    'Why is this site in trouble?': 'quorate routers inspect edge-7',
+    'Its foreign files': "quorate routers inspect edge-7 --json | jq '.inspection.programs[].foreign[].path'",
+  },
+  run: showSite,
+});
+
 const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
   summary: 'Remove a router permanently: its key, its entity, and its presence',
@@ -283,6 +298,7 @@ export const routersCommands = [
   routersCommand,
   routersAdoptCommand,
   routersConfigsCommand,
+  routersInspectCommand,
   routersRetireCommand,
   routersRetryCommand,
 ];

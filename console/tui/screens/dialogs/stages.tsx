@@ -84,7 +84,7 @@ function changeLines(dialog: ChangeOverlay | UndoOverlay, width: number): readon
   const { plan } = dialog.phase;
   return [
     ...undoWarnings(plan, true).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
-    ...sentenceLines(glyphs.info, `To be undone: ${changeText(plan.change)}`, width, 'info'),
+    ...sentenceLines(glyphs.info, `To be undone: ${changeText(plan.change, true)}`, width, 'info'),
   ];
 }
 

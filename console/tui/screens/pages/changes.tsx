@@ -80,7 +80,7 @@ export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonl
 function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
   const { width } = viewport;
   const { phase, change } = dialog;
-  const title = dialogHeading(`Undo ${change}`, width);
+  const title = dialogHeading(`Undo ${dialog.name ?? change}`, width);
   switch (phase.step) {
     case 'planning':
       return [title('asking the leader for a preview', 'info')];
@@ -119,7 +119,7 @@ function planLines(viewport: Viewport, plan: UndoPlan, overwritable = false): re
   const total = totalOf(counts);
   return [
     ...undoWarnings(plan).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
-    ...sentenceLines(' ', `${changeText(change)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
+    ...sentenceLines(' ', `${changeText(change, true)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
     [],
     ...obstacles.flatMap((each) => obstacleLines(each, width)),
     ...(overwritable ? [keyLine(viewport.keyOf('overwrite'), 'undo it anyway: only the fields below change'), []] : []),

@@ -20,7 +20,6 @@ import {
 } from '../../../presentation/columns/routers.js';
 import type { EventRow } from '../../../presentation/event-row.js';
 import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../../presentation/format.js';
-import { retryInShell } from '../../../presentation/rejections.js';
 import {
   runningChange,
   runningName,
@@ -34,7 +33,7 @@ import { textLines, yamlLines } from '../../../presentation/yaml.js';
 import { commandHint } from '../../key-bindings.js';
 import { type SnapshotRow, snapshotRows } from '../../state/data/snapshots.js';
 import { findProcess } from '../../state/processes.js';
-import type { EntityData, Facts, RouterData, RunningData, SnapshotData } from '../../state/state.js';
+import type { EntityData, Facts, RouterData, RunningData, SiteData, SnapshotData } from '../../state/state.js';
 import { unheardText } from '../../state/unknown.js';
 import { headingSpans } from '../components/heading.js';
 import { dim, type Spans } from '../components/line.js';
@@ -42,6 +41,7 @@ import { useViewport, type Viewport } from '../components/viewport.js';
 import { infoOf } from './history.js';
 import { section } from './member.js';
 import { ageSpans, staleSpans } from './overview.js';
+import { programRows, siteLines } from './site.js';
 import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 export function errorLines(error: WireError | null, width: number): readonly Spans[] {
@@ -58,17 +58,21 @@ interface RouterProps {
   readonly routers: RouterData;
   readonly running: RunningData;
   readonly router: string;
+  readonly site: SiteData;
+  /** Whether the operator may ask the site. */
+  readonly mayAsk: boolean;
 }
 
-export function Router({ facts, routers, running, router }: RouterProps) {
+export function Router({ facts, routers, running, router, site, mayAsk }: RouterProps) {
   const viewport = useViewport();
   const view = routers.views.find((each) => each.id === router);
   const gone = `Router ${viewport.routerName(router)} is no longer in the list of routers.`;
-  const lines =
-    view === undefined
-      ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn')
-      : routerLines(viewport, facts, routers, view, runningLines(running, viewport.width));
-  return <TextScreen lines={lines} />;
+  if (view === undefined) return <TextScreen lines={sentenceLines(glyphs.warn, gone, viewport.width, 'warn')} />;
+  const isAgent = view.applied?.ignoresOtherTypes === true && running.error === null;
+  const details = isAgent
+    ? siteLines(viewport, view, running.rows, site, mayAsk)
+    : runningLines(running, viewport.width);
+  return <TextScreen lines={routerLines(viewport, facts, routers, view, running.rows, details)} />;
 }
 
 export function routerLines(
@@ -76,7 +80,8 @@ export function routerLines(
   facts: Facts,
   routers: RouterData,
   view: RouterView,
-  running: readonly Spans[] = [],
+  configs: RunningData['rows'] = [],
+  details: readonly Spans[] = [],
 ): readonly Spans[] {
   const { width } = viewport;
   const { readAt, error } = routers;
@@ -91,8 +96,9 @@ export function routerLines(
     heading,
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
-    ...rejectionLines(view, width),
-    ...running,
+    ...programRows(view, configs, width),
+    ...rejectionLines(viewport, view),
+    ...details,
     ...id,
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
@@ -115,7 +121,7 @@ function runningLines({ of, rows, error }: RunningData, width: number): readonly
   return fields.length === 0 ? [] : section(title, width, fieldLines(fields, width));
 }
 
-function rejectionLines({ id: router, applied }: RouterView, width: number): readonly Spans[] {
+function rejectionLines({ width, keyOf }: Viewport, { id: router, applied }: RouterView): readonly Spans[] {
   if (applied === undefined || applied.rejectedCount === 0) return [];
   const unlisted = applied.rejectedCount - applied.rejected.length;
   return [
@@ -129,7 +135,12 @@ function rejectionLines({ id: router, applied }: RouterView, width: number): rea
     ),
     ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
     ...(applied.rejected.some(({ final }) => final === true)
-      ? sentenceLines(' ', `For another attempt, run ${retryInShell(router)}.`, width, 'dim')
+      ? sentenceLines(
+          ' ',
+          `For another attempt, run ${commandHint(keyOf('palette'), `retry ${router}`)}.`,
+          width,
+          'dim',
+        )
       : []),
     [],
   ];

@@ -31,7 +31,7 @@ import { outcomeRows } from '../../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../../state/state.js';
 import { Heading, headingSpans } from '../components/heading.js';
-import { dim, Line, type Span, type Spans } from '../components/line.js';
+import { cutSpans, dim, Line, type Span, type Spans } from '../components/line.js';
 import { Lines } from '../components/lines.js';
 import { ListScreen, type Pane } from '../components/list-screen.js';
 import { useViewport } from '../components/viewport.js';
@@ -125,12 +125,20 @@ const undoSpans: Spans = [dim(' The routers below show the progress of the undo,
 function outcomeLines(ended: EndedRollout, width: number): readonly Spans[] {
   const { title, outcome, message, startedBy, startedAt } = ended;
   const level = outcome === 'completed' ? 'ok' : outcome === 'failed' ? 'bad' : 'warn';
-  const info: Spans = [{ text: outcome, tone: level }, dim(`  started by ${startedBy}, ${formatTime(startedAt)}`)];
-  return [
+  const info: Spans = [
+    { text: outcome, tone: level },
+    dim(`  ${messageText({ message: ended.changeMessage })}started by ${startedBy}, ${formatTime(startedAt)}`),
+  ];
+  const lines = [
     headingSpans({ title: `Rollout of ${title}`, info, width }),
     stageSpans(ended, { text: glyphs[level], tone: level }),
     ...sentenceLines(glyphs[level], message, width, level),
-  ].slice(0, outcomeRows);
+  ];
+  // The screen of the router that has failed has the whole reason.
+  const last = lines
+    .slice(outcomeRows - 1)
+    .flatMap((spans, at) => (at === 0 ? spans : [{ text: ' ' }, ...spans.slice(1)]));
+  return [...lines.slice(0, outcomeRows - 1), cutSpans(last, width)];
 }
 
 /** One item for each stage, such as `✔ 1 router  ▶ 49 routers  · 150 routers`. `current` marks the newest stage. */

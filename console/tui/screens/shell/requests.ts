@@ -8,6 +8,7 @@ import { rootsOfEntities } from '../../../contents/copies.js';
 import { loadSmallFiles } from '../../../contents/download.js';
 import { loadPastFiles, loadUndoFiles } from '../../../contents/past-files.js';
 import { upload } from '../../../contents/upload.js';
+import { inspectRouter } from '../../../model-access/read-routers.js';
 import { allRunningConfigs } from '../../../model-access/read-running.js';
 import { begin, planBeginning } from '../../../operations/leaderless.js';
 import { planOperation } from '../../../operations/plan-operation.js';
@@ -67,6 +68,7 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
       more: false,
       configs: { rows: await allRunningConfigs(client, request.params.configs, options) },
     };
+  if (request.verb === 'routers.inspect') return inspectRouter(client, request.params.router, planning.signal);
   if (request.verb === 'model.plan-undo') {
     const plan = await client.request(request.verb, { ...request.params, writes: true }, options);
     await loadUndoFiles(client, plan);

@@ -11,6 +11,7 @@ import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
 import type { SessionClient } from '../../../leader-search/search.js';
 import { homeFolder } from '../../../local/user-folders.js';
+import { retry } from '../../../operations/retry-routers.js';
 import { readLocal, upload } from '../../../operations/snapshot-upload.js';
 import { accessOf } from '../../../session/access.js';
 import { loginRefusalOf } from '../../../session/cluster-view.js';
@@ -247,6 +248,11 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'check-write':
       void outcomeOf(() => checkEdit(planningOf(options, stepper), effect)).then((outcome) =>
         stepper.act({ type: 'write-checked', number: effect.number, outcome }),
+      );
+      return;
+    case 'retry-router':
+      void outcomeOf(() => retry(options.client, { id: effect.router, signal: stepper.signal })).then((outcome) =>
+        stepper.act({ ...effect, type: 'retried', outcome }),
       );
       return;
     case 'control-process':

@@ -22,6 +22,9 @@ export function advisedIn(state: State, advice: string, further: readonly string
       .slice(0, 1)
       .flatMap(({ id, finishedAt }) => (finishedAt === null ? [`watch ${id}`, `cancel ${id}`] : `resume ${id}`)),
     ...['deploy add', 'deploy remove', 'deploy renew', 'import', 'backups', 'routers offline'],
+    ...found.flatMap(({ words: [verb = '', id = ''] }) =>
+      ['inspect', 'retry'].includes(verb) && state.routers.views.some((view) => view.id === id) ? `${verb} ${id}` : [],
+    ),
     ...further,
   ];
   return [...new Set(found.flatMap(({ words }) => commandWith(words, ids) ?? []))];

@@ -48,6 +48,13 @@ export function beginUpdate(state: State, entity: Entity): Step<State> {
   return begin(state, { aim: 'update', entityKind: entity.kind, base: entity, text: entityYaml(entity) });
 }
 
+/** Goes straight to the checks of a change that needs no editor. */
+export function beginChange(state: State, base: Entity, changed: Entity): Step<State> {
+  const [opened] = begin(state, { aim: 'update', entityKind: base.kind, base, text: entityYaml(changed) });
+  const dialog = changeOf(opened);
+  return dialog === null ? [opened, []] : judge(opened, dialog);
+}
+
 /** Editor templates for the kinds that have required fields. */
 const specOutlines: ReadonlyMap<string, string> = new Map([
   ['config', 'spec:\n  # The name of a config type.\n  type: \n  data: {}\n'],

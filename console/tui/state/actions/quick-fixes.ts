@@ -6,7 +6,7 @@ import { worstFirst } from '../../../../messaging/rules/health/judge/judge.js';
 import type { Reason } from '../../../../messaging/rules/health/word/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
-import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
+import { withRouterReasons } from '../../../presentation/rejections.js';
 import { commandHint, keyFor } from '../../key-bindings.js';
 import { routerName } from '../data/router-entities.js';
 import { healthOf } from '../health.js';
@@ -44,10 +44,10 @@ export function reasonsOf(state: State): readonly Reason[] {
       verb === 'status'
         ? commandHint(paletteKey, 'rollout')
         : `${commandHint(paletteKey, `rollout ${verb}`)} on the Rollout screen`,
-    retry: retryInShell,
+    retry: (id) => commandHint(paletteKey, `retry ${id}`),
+    inspect: (id) => commandHint(paletteKey, `inspect ${id}`),
     nameOf: (id) => routerName(state, id),
-    undo: (change, only) =>
-      only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
+    undo: (operands) => commandHint(paletteKey, `undo ${operands.join(' ')}`),
     list: commandHint(paletteKey, 'routers'),
   });
   const [newest] = operationsOf(state);
@@ -83,7 +83,7 @@ export function quickFixCommands(state: State): readonly string[] {
 /** No return of a member cures these reasons, so their advice has no gentler step before its command. */
 const directCodes = ['damaged', 'single-voter', 'even-voters'];
 /** For other reasons, a command that may give something up never comes first. */
-const harmlessVerbs = ['start', 'join', 'migrate', 'resume', 'watch', 'routers', 'deploy renew'];
+const harmlessVerbs = ['start', 'join', 'migrate', 'resume', 'watch', 'routers', 'inspect', 'deploy renew'];
 
 const commandOfStep = ({ step }: Reason): string | undefined => step && wordsOfStep(step);
 

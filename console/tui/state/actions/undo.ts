@@ -33,16 +33,32 @@ export function mayOverwrite({ phase }: UndoOverlay): boolean {
   );
 }
 
-export function beginUndo(state: State, change: Position | string, only: boolean): Step<State> {
+export function beginUndo(state: State, change: Position | string, only: boolean, name?: string): Step<State> {
   const barred = barredBy(state, 'deploy');
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  return plan(state, { change: typeof change === 'string' ? change : formatPosition(change), only, overwrite: 0 });
+  return plan(
+    state,
+    { change: typeof change === 'string' ? change : formatPosition(change), only, overwrite: 0 },
+    name,
+  );
 }
 
-function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {
+function plan(
+  state: State,
+  what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>,
+  name: string | undefined,
+): Step<State> {
   const number = state.count + 1;
   const phase = { step: 'planning', since: state.now } as const;
-  const overlay: UndoOverlay = { ...what, kind: 'undo', number, input: emptyInput, top: 0, phase };
+  const overlay: UndoOverlay = {
+    ...what,
+    ...(name !== undefined && { name }),
+    kind: 'undo',
+    number,
+    input: emptyInput,
+    top: 0,
+    phase,
+  };
   return [
     withView({ ...state, count: number }, { overlay, prompt: null }),
     [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params: what, number } }],
@@ -91,7 +107,7 @@ export function inUndo(state: State, dialog: UndoOverlay, action: Action | null,
   if (action === 'back') return close(state, dialog);
   if (action === 'again' && phase.step !== 'undoing' && phase.step !== 'planning') return again(state, dialog);
   if (action === 'overwrite' && phase.step === 'planned' && mayOverwrite(dialog))
-    return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index });
+    return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index }, dialog.name);
   if (action === 'enter') return confirm(state, dialog);
   return [inDialog(state, dialog, action, text, mayTypeUndo(dialog)), []];
 }
@@ -102,7 +118,7 @@ function again(state: State, dialog: UndoOverlay): Step<State> {
   const { phase } = dialog;
   if (phase.step === 'refused' && phase.retry !== null)
     return undo(state, dialog, phase.retry.plan, phase.retry.requestId);
-  return plan(state, { ...pick(dialog), overwrite: 0 });
+  return plan(state, { ...pick(dialog), overwrite: 0 }, dialog.name);
 }
 
 function confirm(state: State, dialog: UndoOverlay): Step<State> {

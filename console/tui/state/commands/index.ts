@@ -3,7 +3,7 @@
 import { flashed } from '../input/navigation.js';
 import type { Step } from '../messages.js';
 import { type State, withView } from '../state.js';
-import type { Command } from './command.js';
+import { type Command, verbOf } from './command.js';
 import { commandLineCommands } from './command-line.js';
 import { controllerCommands } from './controllers.js';
 import { modelCommands } from './model.js';
@@ -11,6 +11,7 @@ import { operationCommands } from './operations.js';
 import { placeCommands } from './places.js';
 import { missingWorkflows } from './prerequisites.js';
 import { processCommands } from './processes.js';
+import { routerCommand, routerCommands } from './routers.js';
 import { snapshotCommands } from './snapshots.js';
 import { tagColumnCommands } from './tag-columns.js';
 import { viewCommands } from './view.js';
@@ -21,6 +22,7 @@ export function commandsOf(state: State): readonly Command[] {
     ...ofCluster,
     ...missingWorkflows(state, ofCluster),
     ...processCommands(state),
+    ...routerCommands(state),
     ...operationCommands(state),
     ...placeCommands(state),
     ...modelCommands(state),
@@ -31,7 +33,11 @@ export function commandsOf(state: State): readonly Command[] {
 }
 
 export function findCommand(state: State, id: string): Command | null {
-  return commandsOf(state).find((command) => command.id === id) ?? null;
+  return (
+    commandsOf(state).find((command) => command.id === id) ??
+    routerCommand(state, verbOf(id), id.slice(verbOf(id).length + 1)) ??
+    null
+  );
 }
 
 export function runCommand(state: State, command: Command): Step<State> {

@@ -7,6 +7,7 @@ import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { isWrite } from '../../../presentation/event-row.js';
 import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
+import { undoOperands } from '../../../presentation/rejections.js';
 import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
 import { barredBy } from '../actions/offers.js';
 import { beginRolloutAction, isRolloutTab, rolloutHere } from '../actions/stages.js';
@@ -108,16 +109,28 @@ export function undoHere(state: State): Step<State> {
 
 /** Undo commands for the change on the screen, and for the changes that routers reject. */
 function undoCommands(state: State): readonly Command[] {
-  const rejected = state.rejections.entities.flatMap(({ kind, name, change }) =>
-    change === null ? [] : [{ position: change, title: `the rejected change of ${kind} ${name}`, only: false }],
+  const rejected = state.rejections.entities.flatMap(({ undo, ...entity }) =>
+    undo === undefined
+      ? []
+      : {
+          position: undo.change,
+          only: undo.only,
+          title: `the rejected change of ${entity.kind} ${entity.name}`,
+          operands: undoOperands(entity, undo),
+        },
   );
+  const here = [undoableHere(state) ?? []]
+    .flat()
+    .map((each) => ({ ...each, operands: [formatPosition(each.position)] }));
   const byId = new Map<string, Command>();
-  for (const { position, title, only } of [undoableHere(state) ?? [], rejected].flat()) {
-    const id = `undo ${formatPosition(position)}`;
+  for (const { position, title, only, operands } of [...here, ...rejected]) {
+    const id = `undo ${operands.join(' ')}`;
     if (!byId.has(id))
       byId.set(
         id,
-        changing(id, `Undo: ${title}`, 'back', barredBy(state, 'deploy'), (now) => beginUndo(now, position, only)),
+        changing(id, `Undo: ${title}`, 'back', barredBy(state, 'deploy'), (now) =>
+          beginUndo(now, position, only, operands.length > 1 ? operands.join(' ') : undefined),
+        ),
       );
   }
   return [...byId.values()];

@@ -17,6 +17,7 @@ import { commandsOf } from './index.js';
 import { literalFirst } from './literal.js';
 import { entityHere, undoableHere } from './model.js';
 import { prerequisiteCommand } from './prerequisites.js';
+import { routerCommand, routerVerbs } from './routers.js';
 import { snapshotsNamed } from './snapshots.js';
 
 export const fileVerbs = ['restore', 'verify'] as const;
@@ -46,6 +47,8 @@ export function paletteCommands(state: State, query: string): readonly Command[]
     const run: Command['run'] = (now) => prepareRestore(now, { node: null, name: path });
     return [changing(`restore ${path}`, `Restore the file ${path}`, '', restoreBarredBy(state), run)];
   }
+  const onRouter = routerVerbs.includes(verb) ? routerCommand(state, verb, path) : undefined;
+  if (onRouter !== undefined) return [onRouter];
   const onSurvivor = survivorCommand(state, verb, path);
   if (onSurvivor !== undefined) return [onSurvivor];
   return literalFirst(state, commands, searched(state, commands, verb, path), verb, path);

@@ -108,6 +108,7 @@ function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>
   const hint = (command: string): string => paletteHint(state, command);
   const entity = { needs: 'a selected entity', remedy: `${hint('model')} lists them.` };
   const controller = { needs: 'a known controller', remedy: '', screen: 'members' } as const;
+  const router = { needs: 'a router', remedy: 'Select one, or type its name.', screen: 'routers' } as const;
   const operation = { remedy: 'This screen lists the operations.', screen: 'operations' } as const;
   const process = {
     needs: 'a local process',
@@ -120,6 +121,10 @@ function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>
     member: { title: 'Show a controller', ...controller },
     log: { title: 'Follow a log', ...controller },
     actions: { title: 'Show the actions for a controller', ...controller },
+    inspect: { title: 'Inspect a router', ...router },
+    retry: { title: 'Retry a router', ...router },
+    disable: { title: 'Disable a router', ...router, needs: 'an enabled router' },
+    enable: { title: 'Enable a router', ...router, needs: 'a disabled router' },
     edit: { title: 'Edit an entity', ...entity },
     delete: { title: 'Delete an entity', ...entity },
     undo: { title: 'Undo a change', needs: 'a selected change', remedy: `${hint('changes')} lists the changes.` },
@@ -218,6 +223,7 @@ const controllerVerbs = [
 /** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
+  if (['inspect', 'retry', 'disable', 'enable'].includes(verb)) return `${operands} is no such router. `;
   if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
   if (['watch', 'cancel', 'resume'].includes(verb)) return `${operands} is not the id of such an operation. `;
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;

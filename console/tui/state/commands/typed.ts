@@ -20,6 +20,7 @@ import { paletteHint, placeOf, type State, withView } from '../state.js';
 import { type Command, verbOf } from './command.js';
 import { runCommand } from './index.js';
 import { fileVerbs, isLocalPath, paletteCommands } from './palette.js';
+import { routerVerbs } from './routers.js';
 
 type Source = Completeness & { readonly list: string };
 
@@ -39,6 +40,11 @@ function sourceOf(state: State, query: string, best: Command | undefined): Sourc
   if (['watch', 'cancel', 'resume'].includes(verb) && (lacksTarget(best) || operand === ''))
     return { list: 'the operations', ...completenessOf(state.operations) };
   if (!lacksTarget(best)) return undefined;
+  if (routerVerbs.includes(verb))
+    return {
+      list: 'the routers',
+      ...completenessOf(state.routers.views.length > 0 ? state.routerEntities : state.routers),
+    };
   if (verb === 'rollout') return { list: 'the rollout', ...completenessOf(state.rollout) };
   const { screen } = placeOf(state);
   const isOfRow = ['edit', 'delete', 'undo', 'changes', 'column'].includes(verb);

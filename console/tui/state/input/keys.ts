@@ -2,6 +2,7 @@
 
 import { byText } from '../../../presentation/format.js';
 import { type Action, type KeyContext, keyFor, keysIn } from '../../key-bindings.js';
+import { mayTypeRetry } from '../actions/retry.js';
 import { mayTypeUndo } from '../actions/undo.js';
 import { editHere, openChanges, openRollout, undoHere } from '../commands/model.js';
 import { applyFilter, openQuickFixes, setFilter, togglePause } from '../commands/view.js';
@@ -30,9 +31,11 @@ const ownContexts: Readonly<Partial<Record<ScreenName, readonly KeyContext[]>>> 
   members: ['members'],
   hosts: ['members'],
   member: ['members'],
+  routers: ['routers'],
+  router: ['routers'],
   model: ['model'],
   entity: ['entity'],
-  rollout: ['rollout'],
+  rollout: ['rollout', 'routers'],
   changes: ['changes'],
   'past-change': ['changes'],
   events: ['events'],
@@ -51,7 +54,7 @@ export function contextsOf(state: State): readonly KeyContext[] {
   const { overlay } = state.view;
   if (overlay !== null) return overlayContexts(overlay);
   const { screen } = placeOf(state);
-  const panel = screen === 'overview' && state.view.panel === 'members' ? (['members'] as const) : [];
+  const panel = screen === 'overview' && state.view.panel !== 'events' ? [state.view.panel] : [];
   return [...(ownContexts[screen] ?? []), ...panel, listOf(state) === null ? 'text' : 'list', 'everywhere'];
 }
 
@@ -94,6 +97,8 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
       const own = overlay.aim.type === 'start' && overlay.phase.step !== 'sending' ? (['stages'] as const) : [];
       return overlay.phase.step === 'shown' ? ['confirm', 'line', ...own] : ['progress', ...own];
     }
+    case 'retry':
+      return mayTypeRetry(overlay) ? ['confirm', 'line'] : ['progress'];
     case 'undo':
       return mayTypeUndo(overlay) ? ['confirm', 'line'] : ['progress'];
   }
@@ -120,7 +125,7 @@ export function paste(state: State, text: string): Step<State> {
     return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
   if (overlay?.kind === 'stages' && overlay.form !== null) return inOverlay(state, overlay, null, line);
   // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
-  if (overlay !== null && ['workflow', 'process', 'change', 'stages', 'undo'].includes(overlay.kind))
+  if (overlay !== null && ['workflow', 'process', 'change', 'stages', 'undo', 'retry'].includes(overlay.kind))
     return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');
   return [state, []];
 }

@@ -4,6 +4,7 @@ import { type Action, keyFor } from '../../key-bindings.js';
 import { advisedIn } from '../actions/advised.js';
 import { changeAgain, confirmChange, editAgain, overwriteConflicts } from '../actions/change.js';
 import { quickFixesMax } from '../actions/quick-fixes.js';
+import { inRetry } from '../actions/retry.js';
 import { formOf } from '../actions/stage-form.js';
 import { beginRolloutAction, beginStages, confirmStages, inStageForm } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
@@ -51,6 +52,8 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
       return inChange(state, overlay, action, text);
     case 'stages':
       return inStages(state, overlay, action, text);
+    case 'retry':
+      return inRetry(state, overlay, action, text);
     case 'undo':
       return inUndo(state, overlay, action, text);
   }

@@ -32,7 +32,7 @@ const sources: Readonly<Partial<Record<ScreenName, readonly Source[]>>> = {
 const sourcesHere = (state: State): readonly Source[] => sources[placeOf(state).screen] ?? [];
 
 export function refresh(state: State): Step<State> {
-  let due = { ...state, changes: { ...state.changes, position: null } };
+  let due = { ...state, changes: { ...state.changes, position: null }, site: { ...state.site, notBefore: 0 } };
   for (const source of sourcesHere(state)) due = { ...due, [source]: { ...due[source], notBefore: 0 } };
   const unheard = placeOf(state).screen === 'contexts' ? null : unheardText(state);
   if (unheard !== null) return flashed(due, 'warn', `Not refreshed. ${unheard}`, [{ type: 'collect' }]);

@@ -2,6 +2,7 @@
 import type { OperationView } from '../../../../messaging/wire/schemas/operations.js';
 import { openControllerActions } from '../commands/controllers.js';
 import { openOperationActions } from '../commands/operations.js';
+import { openRouterActions, routerHere } from '../commands/routers.js';
 import { openSnapshotActions } from '../commands/snapshots.js';
 import { switchTo } from '../data/contexts.js';
 import { historyRows, rowOfIncident } from '../data/history.js';
@@ -74,7 +75,7 @@ function operationHere(state: State): OperationView | null {
   return place.screen === 'operation' ? (state.operations.byId.get(place.id)?.operation ?? null) : null;
 }
 
-/** Opens the menu for the controller or operation under the cursor, or for the one whose screen is open. */
+/** Opens the menu for the controller, router or operation under the cursor, or for the one whose screen is open. */
 export function openActions(state: State): Step<State> {
   const place = placeOf(state);
   const operation = operationHere(state);
@@ -82,6 +83,8 @@ export function openActions(state: State): Step<State> {
   if (place.screen === 'operations' || place.screen === 'operation') return [state, []];
   if (place.screen === 'snapshot') return openSnapshotActions(state, place.id);
   if (place.screen === 'backups') return openSnapshotActions(state, selectedRow(state, 'snapshots')?.id);
+  const router = routerHere(state);
+  if (router !== undefined) return openRouterActions(state, router);
   const node = controllerHere(state);
   return node === undefined ? [state, []] : openControllerActions(state, node);
 }

@@ -7,11 +7,12 @@ import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { memoized } from '../../../../messaging/util/memoize.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
+import { listingOf } from '../../../model-access/past-change.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
-import { changeBytesMax, changesMax, changesPageLimit, changesPollMs } from '../limits.js';
+import { changeBytesMax, changesFirstLimit, changesMax, changesPageLimit, changesPollMs } from '../limits.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type ChangeList, type ChangesOf, mayAsk, placeOf, type State, unreadChanges } from '../state.js';
@@ -26,7 +27,9 @@ export function readChanges(state: State, of: ChangesOf): Step<State> {
 
 function readPage(state: State, changes: ChangeList): Step<State> {
   const { of, reading } = changes;
-  const params = { limit: changesPageLimit, kind: of?.kind, ref: of?.id, before: reading?.before, trimmed: true };
+  // The files of a page are fetched before it is shown, so the first one is small.
+  const limit = reading === null ? changesFirstLimit : changesPageLimit;
+  const params = { ...listingOf(of?.kind), limit, kind: of?.kind, ref: of?.id, before: reading?.before, trimmed: true };
   return [{ ...state, changes: { ...changes, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
 }
 

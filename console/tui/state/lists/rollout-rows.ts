@@ -4,9 +4,9 @@ import type { ReportSummary, RouterHealth } from '../../../../messaging/wire/sch
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { isReturning, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
-import { applyLevels } from '../../../presentation/columns/routers.js';
+import { applyLevels, hasDrifted } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
-import { followsUndo } from '../data/rollout.js';
+import { followsUndo, outcomeShown } from '../data/rollout.js';
 import { routerName } from '../data/router-entities.js';
 import type { State } from '../state.js';
 
@@ -41,6 +41,7 @@ export interface RolloutRow {
   readonly detail: string;
   /** Undefined if the router is offline or has no health check. */
   readonly health?: RouterHealth | undefined;
+  readonly hasDrifted?: boolean;
 }
 
 const noRows: readonly RolloutRow[] = [];
@@ -84,7 +85,14 @@ function summaryRows(state: State, summary: ReportSummary): readonly RolloutRow[
   const byState = Map.groupBy(named, (row) =>
     row.health?.healthy === false && row.state !== 'rejected' ? 'lost' : row.state,
   );
-  return order.flatMap((each) => byState.get(each) ?? []);
+  const rows = order.flatMap((each) => byState.get(each) ?? []);
+  // After its undo, a router looks like any other, but it is the one that the operator wants to see.
+  const ended = outcomeShown(state);
+  const { failed = [], others = [] } = Object.groupBy(rows, ({ id }) =>
+    ended?.failedOn?.includes(id) ? 'failed' : 'others',
+  );
+  const mark = ended?.stage === 1 ? 'canary; the rollout failed here' : 'the rollout failed here';
+  return [...failed.map((row) => ({ ...row, detail: row.detail === '' ? mark : `${mark}: ${row.detail}` })), ...others];
 }
 
 const neverConnected = { state: 'offline', detail: 'has not connected yet' } as const;
@@ -121,7 +129,7 @@ function stagedRows(
     routers.map((id): RolloutRow => {
       const view = byId.get(id);
       const row = view === undefined ? { id, ...neverConnected } : rowOf(view, rollout);
-      const stage = `stage ${at + 1}`;
+      const stage = at === 0 && stages.length > 1 ? 'stage 1, canary' : `stage ${at + 1}`;
       if (at >= current) return { ...row, state: 'waiting', detail: stage };
       const state = rollout.lost?.some(({ router }) => router === id) === true ? 'lost' : row.state;
       return { ...row, state, detail: row.detail === '' ? stage : `${stage}: ${row.detail}` };
@@ -140,7 +148,13 @@ function wasDisabled({ id, refused }: RouterView, { counts, offline }: ReportSum
 function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   const { id, applied, position } = view;
   const health = view.online ? applied?.health : undefined;
-  const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({ id, state, detail, health });
+  const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({
+    id,
+    state,
+    detail,
+    health,
+    hasDrifted: hasDrifted(view),
+  });
   const named = rollout.rejections.find(({ router }) => router === id);
   if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
   if (wasDisabled(view, rollout)) return row('disabled', 'was online until this change');
@@ -191,8 +205,11 @@ export const rolloutColumns: readonly Column<RolloutRow, State>[] = [
     key: 'health',
     title: 'Health',
     width: 11,
-    cell: ({ health }) =>
-      health === undefined ? { text: '' } : health.healthy ? stateCell('ok', 'healthy') : stateCell('bad', 'unhealthy'),
+    cell: ({ health, hasDrifted }) => {
+      if (health?.healthy === false) return stateCell('bad', 'unhealthy');
+      if (hasDrifted) return stateCell('warn', 'drifted');
+      return health === undefined ? { text: '' } : stateCell('ok', 'healthy');
+    },
     by: ({ health }) => (health === undefined ? 2 : Number(health.healthy)),
   },
   {

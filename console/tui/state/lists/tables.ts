@@ -99,17 +99,20 @@ const routerStateColumns: readonly Column<RouterView, State>[] = pickColumns(rou
   'contact',
 ]);
 
+/** The router's own screen shows the whole reason. */
+const healthColumn: Column<RouterView, State> = { ...routerColumns.health, width: 12, widthMax: 40 };
+
 const routers: Table<LabelledRouter> = {
   rows: routerRows,
   id: (row) => row.id,
   search: (row) =>
     `${nameOf(row)} ${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
-  columns: [routerNameColumn, ...routerStateColumns],
+  columns: ({ routers: { views } }) =>
+    views.some(reportsHealth)
+      ? [routerNameColumn, ...routerStateColumns.filter(({ key }) => key !== 'version'), healthColumn]
+      : [routerNameColumn, ...routerStateColumns],
   empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };
-
-/** The router's own screen shows the whole reason. */
-const healthColumn: Column<RouterView, State> = { ...routerColumns.health, widthMax: 40 };
 
 const routersWithTags: Table<LabelledRouter> = {
   ...routers,

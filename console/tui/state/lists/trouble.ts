@@ -3,7 +3,7 @@ import type { HostRow } from '../../../../messaging/rules/health/judge/hosts.js'
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { hostColumns } from '../../../presentation/columns/hosts.js';
-import { hasDrifted, isNotServing, isRejecting, isUnhealthy } from '../../../presentation/columns/routers.js';
+import { hasDrifted, isRejecting, routerHealth } from '../../../presentation/columns/routers.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { State } from '../state.js';
 
@@ -37,7 +37,7 @@ export function troubledFirstIfLong<Row>(
 /** Being behind counts only once the router is stuck, because every write would otherwise reorder the list. */
 export function routerTrouble(router: RouterView): Trouble {
   if (router.refused !== null || router.contents === 'differs') return 'bad';
-  if (isRejecting(router) || isUnhealthy(router) || isNotServing(router)) return 'bad';
+  if (isRejecting(router) || routerHealth(router).tone === 'bad') return 'bad';
   return !router.online || router.stuck === true || router.stalled !== undefined || hasDrifted(router)
     ? 'warn'
     : undefined;

@@ -35,7 +35,7 @@ export interface Reason extends Statement {
   readonly operation?: string;
   /** For a failed operation, whether it can be resumed. */
   readonly resumable?: boolean;
-  /** Position of the change of the model that is concerned, such as `r42@3`. */
+  /** The change of the model that is concerned, as the operands of an undo: `r42@3`, or `r42@3 config/web`. */
   readonly change?: string;
   /** If the reason is an alarm, the time when it was raised, in milliseconds since 1970 by the controller's clock. */
   readonly since?: number | null;

@@ -1,6 +1,7 @@
 /** Verbs about routers and rollouts. */
 
 import { stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
@@ -8,21 +9,19 @@ import { type RequestContext, readBarrier } from '../../../member/callers/reques
 import { storedPlanOf } from '../../../model/index.js';
 import type { Context } from '../../context/index.js';
 import type { BaselineBarrier } from '../../leader/baseline-barrier.js';
-import { ConfigHistory } from '../../rollouts/config-history.js';
+import type { ConfigHistory } from '../../rollouts/config-history.js';
 import { givenPlan } from '../../rollouts/read-plan.js';
 import type { ReportCounter } from '../../rollouts/report-counter.js';
 import type { LeaderContext } from '../../rollouts/rollout-driver.js';
 import { RolloutTimer } from '../../rollouts/rollout-timer.js';
 import { runningConfigs, withVerdicts } from '../../rollouts/running-configs.js';
 import type { StagedRollouts } from '../../rollouts/staged-rollouts.js';
-import { missingView } from '../../routers/index.js';
+import { missingView, unansweredBy } from '../../routers/index.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
-export function routerVerbs({ storage, clock }: Context, { replica, routerService }: Serving, counter: ReportCounter) {
-  const history = new ConfigHistory(storage, () => clock.monotonicMs());
-
+export function routerVerbs({ replica, routerService }: Serving, counter: ReportCounter, history: ConfigHistory) {
   /** Leaves out the routers of which the leader has no record, and that are disabled or not in the model. */
   function viewsOf(ids: readonly string[], after = '', limit = Infinity): readonly RouterView[] {
     const service = routerService();
@@ -66,6 +65,23 @@ export function routerVerbs({ storage, clock }: Context, { replica, routerServic
       return counter.summarize(routerService().reports, params);
     },
     'routers.rejections': () => counter.rejections(routerService().reports),
+    'routers.inspect': async ({ router: id }, { from }) => {
+      await readBarrier(replica());
+      const viewOf = (): RouterView => {
+        const [view] = viewsOf([id]);
+        if (view !== undefined) return view;
+        throw new QuorateError(
+          'not-found',
+          `the router ${id} has never connected, and is not enabled in the model`,
+          'See `quorate routers`.',
+        );
+      };
+      const obstacle = unansweredBy(viewOf());
+      const inspection = obstacle ? undefined : await routerService().inspections.ask(id, from);
+      const router = viewOf();
+      const { rows } = await runningConfigs(history, [router], { router: id }, undefined);
+      return { router, configs: rows, inspection, unanswered: inspection ? undefined : (obstacle ?? 'timeout') };
+    },
     'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
   } satisfies Partial<ApiHandlers>;
 }

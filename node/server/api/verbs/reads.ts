@@ -10,9 +10,10 @@ import type { RequestContext } from '../../../member/callers/requests.js';
 import { readBarrier, requireMeta } from '../../../member/callers/requests.js';
 import type { ModelStore } from '../../../model/index.js';
 import type { Storage } from '../../../storage/index.js';
-import { answerHistory } from '../../changes/past-changes.js';
+import { answerHistory } from '../../changes/history-answer.js';
 import type { Context } from '../../context/index.js';
 import { pageBytesMax, type Reading } from '../../limits/answers.js';
+import { type ConfigHistory, withCommands } from '../../rollouts/config-history.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
@@ -20,7 +21,12 @@ import type { Writer } from './writer.js';
 /** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
 const pieceRows = 2_000;
 
-export function readVerbs({ storage, connections }: Context, { replica, position }: Serving, { resultOf }: Writer) {
+export function readVerbs(
+  { storage, connections }: Context,
+  { replica, position }: Serving,
+  { resultOf }: Writer,
+  history: ConfigHistory,
+) {
   /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
   function linearizable(stale: boolean): Promise<void> {
     const current = replica();
@@ -71,7 +77,8 @@ export function readVerbs({ storage, connections }: Context, { replica, position
 
     'model.history': async (params) => {
       await readBarrier(replica());
-      return answerHistory(storage.model, params, connections.service.info?.max_payload);
+      const page = await answerHistory(storage.model, params, connections.service.info?.max_payload);
+      return params.named ? { ...page, changes: await withCommands(history, storage.model, page.changes) } : page;
     },
   } satisfies Partial<ApiHandlers>;
 }

@@ -120,7 +120,7 @@ export async function startRuledSites(t: Test, ids: readonly string[]) {
     agentOf: (id: string) => agents.get(id),
     apply: (commit: Commit, ...flags: readonly string[]) =>
       quorate('apply', '-f', write(commit), ...set, '--yes', ...(ids.length > 1 ? ['--bake', '1s'] : []), ...flags),
-    diff: (commit: Commit) => quorate('diff', '-f', write(commit), ...set),
+    diff: (commit: Commit, ...flags: readonly string[]) => quorate('diff', '-f', write(commit), ...set, ...flags),
     /** Starts the agent, or starts it again. @param signers null for a site without any */
     async start(id: string, { local, signers = signer.line() }: { local?: Rules; signers?: string | null } = {}) {
       await agents.get(id)?.stop();

@@ -195,6 +195,7 @@ function answersOf(random: Random): Record<Request['verb'], () => unknown> {
       ),
       more: random() < 0.2,
     }),
+    'routers.inspect': () => ({ router: routerOf('edge-1'), configs: [], unanswered: 'timeout' }),
     'rollout.get': () => ({ ...stagedView, rollout: { ...stagedRollout, title: pick(random, oddTexts) } }),
     'rollout.end': () => ({ ...stagedRollout, state: 'undone', reason: pick(random, oddTexts) }),
     'routers.rollout': () => ({

@@ -3,7 +3,7 @@ import test from 'ava';
 import { changeText } from '../../../../console/presentation/past-changes.js';
 import { entityDraftSchema } from '../../../../messaging/wire/schemas/model.js';
 import { type EntityCommand, prepareCreate, prepareUpdate } from '../../../../node/model/index.js';
-import { answerHistory } from '../../../../node/server/changes/past-changes.js';
+import { answerHistory } from '../../../../node/server/changes/history-answer.js';
 import { SchemaChecks } from '../../../../node/server/changes/schema-checks.js';
 import { planUndo } from '../../../../node/server/changes/undo.js';
 import { inShort, Model, refusal, stamp } from '../../../core/model/support.js';

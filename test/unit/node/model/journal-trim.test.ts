@@ -16,7 +16,7 @@ import {
   trimSliceBytes,
 } from '../../../../node/model/index.js';
 import { LargeChanges } from '../../../../node/model/large-changes.js';
-import { answerHistory } from '../../../../node/server/changes/past-changes.js';
+import { answerHistory } from '../../../../node/server/changes/history-answer.js';
 import { planUndo } from '../../../../node/server/changes/undo.js';
 import { readerOf } from '../../../../node/server/routers/model-reader.js';
 import { SqliteModelStore } from '../../../../node/storage/model/model-store.js';

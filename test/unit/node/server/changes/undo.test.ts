@@ -15,7 +15,7 @@ import {
   schemaSha256Of,
 } from '../../../../../node/model/index.js';
 import { bringsBack, failedBefore } from '../../../../../node/server/changes/failed-changes.js';
-import { answerHistory } from '../../../../../node/server/changes/past-changes.js';
+import { answerHistory } from '../../../../../node/server/changes/history-answer.js';
 import { lastChangeOf, listRejections } from '../../../../../node/server/changes/rejections.js';
 import { planUndo, runUndo } from '../../../../../node/server/changes/undo.js';
 import { readPage } from '../../../../../node/server/history/page.js';

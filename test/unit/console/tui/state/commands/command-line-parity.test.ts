@@ -9,6 +9,10 @@ import { scenes } from '../../../../../ui/console/scenes.js';
 
 /** The equivalent on the command line, by the first word of the palette command. */
 const sameOnCommandLine: Readonly<Record<string, string>> = {
+  inspect: 'routers inspect',
+  retry: 'routers retry',
+  disable: 'model update',
+  enable: 'model update',
   join: 'members join',
   remove: 'members remove',
   replace: 'members replace',

@@ -98,14 +98,14 @@ test('a bulk delete is found after 20,000 later writes, and newer changes are ad
   t.regex(frameOf(stateAfter(state, ...keys('G'))), /deleted 39 routers/);
   t.is(shownRows(stateAfter(state, ...entered('/deleted 39 routers')), 'changes').rows.length, 1);
   const again = served(state, [...keys('ctrl-r'), tick(state.now + 1)], 21_200);
-  t.is(again.pages, 3);
+  t.is(again.pages, 4);
   t.true(again.state.changes.rows.every(({ position }, n) => position.index === 21_200 - n));
   t.is(again.state.changes.rows.length, 21_200);
 });
 
 test('the filter claims no result only after the whole journal was read, also if a page fails', (t) => {
   const { state, asked } = served(healthyState(), [...entered(':changes'), ...entered('/nothing')], 2_000, 2);
-  t.regex(frameOf(state), /Searched the newest 1,000 changes; reading more/);
+  t.regex(frameOf(state), /Searched the newest 550 changes; reading more/);
   if (asked === undefined) throw new Error('nothing was asked');
   const outcome = { ok: false, error: new QuorateError('timeout').toWire() } as const;
   const failed = stateAfter(state, { type: 'answer', verb: 'model.history', request: asked, outcome });

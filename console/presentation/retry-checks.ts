@@ -1,0 +1,67 @@
+/** Says what a retry would do on one router, or why it would do nothing. Pure. */
+import { reportOf } from '../../messaging/rules/rollout/programs.js';
+import {
+  heldRemedy,
+  isHeld,
+  isUnhealthyAgent,
+  needsRetry,
+  unhealthyPrograms,
+} from '../../messaging/rules/rollout/reports.js';
+import type { RouterView } from '../../messaging/wire/schemas/router.js';
+import type { Level } from './tones.js';
+
+export interface RetryCheck {
+  readonly level: Level;
+  readonly sentence: string;
+  /** The sentence without a reason, which may change from one report to the next. */
+  readonly effect: string;
+}
+
+const check = (level: Level, effect: string, reason?: string): RetryCheck => ({
+  level,
+  effect,
+  sentence: reason ? `${effect} Its reason: ${reason}` : effect,
+});
+
+export function editsText({
+  files,
+  keptIn,
+}: {
+  readonly files: readonly string[];
+  readonly keptIn: readonly string[] | undefined;
+}): string {
+  const copy = keptIn ? `it keeps edited contents in ${keptIn.join(', ')}` : 'it reports no copy of them';
+  return `will replace the changes made by hand to ${files.join(', ')}; ${copy}`;
+}
+
+export function retryChecks(view: RouterView | undefined): readonly RetryCheck[] {
+  if (view?.online !== true) return [check('bad', 'The router is not online.')];
+  const report = reportOf(view);
+  const { held = [], rejected = [] } = Object.groupBy(report?.rejected ?? [], (each) =>
+    isHeld(each) ? 'held' : 'rejected',
+  );
+  const ill = report && isUnhealthyAgent(report) ? unhealthyPrograms(report) : [];
+  const waits = report?.window?.waiting !== undefined && !needsRetry(report) && ill.length === 0;
+  const effects = [
+    ...rejected.map(({ kind, id, reason }) =>
+      check('warn', `It tries ${kind} ${id} again, which may do the same harm.`, reason),
+    ),
+    ...(report?.drift ? [check('warn', `It ${editsText(report.drift)}.`)] : []),
+    ...ill.map(({ types, health }) =>
+      check('info', `It reloads ${types.join(', ')}, which is unhealthy.`, health?.reason),
+    ),
+    ...(waits ? [check('warn', 'It applies the changes that wait for its window, at once.')] : []),
+  ];
+  const holds =
+    held.length > 0
+      ? [
+          check(
+            effects.length > 0 ? 'warn' : 'bad',
+            `A retry does not replace data that the cluster has lost. ${heldRemedy}`,
+          ),
+        ]
+      : [];
+  return effects.length + holds.length === 0
+    ? [check('bad', 'The router rejects nothing, reports no drift, and has no program to reload.')]
+    : [check('ok', 'The router is online.'), ...effects, ...holds];
+}

@@ -1,0 +1,81 @@
+/** `quorate routers inspect`, with a real agent. */
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import ava from 'ava';
+import { inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
+import { hasKeygen } from '../../support/signers.js';
+import { startSite } from './support/inspected-site.js';
+import { outputText, ruleOf } from './support/ruled-sites.js';
+
+const test = hasKeygen ? ava.serial : ava.skip;
+
+test('an inspection shows the state, the commands and the files of each program, and no secret', async (t) => {
+  const site = await startSite(t, { app: { health: 'test ! -e down || { echo no answer on port 1; exit 7; }' } });
+  writeFileSync(site.at('shop', 'down'), '');
+  writeFileSync(site.etc('app.conf'), 'port 2\npassword = second-word9\n');
+  writeFileSync(site.etc('vpn.conf'), 'psk edited-by-hand\n');
+  writeFileSync(site.etc('web.d/maintenance.conf'), 'return 503\n');
+  rmSync(site.etc('web.d/a.conf'));
+  symlinkSync(site.etc('token'), site.etc('web.d/a.conf'));
+  await site.until('the report', async () => {
+    const { applied } = (await site.viewOf('shop')) ?? {};
+    return applied?.health?.healthy === false && applied.drift?.length === 3;
+  });
+  const [text, json] = [await site.inspect(), await site.inspect('--json')];
+  for (const expected of [
+    /^app .*drifted .*unhealthy\n/m,
+    /Health +failing since \d.*no answer on port 1/,
+    /Last health +\d.*exit code 7 after .*: no answer on port 1/,
+    /Last render +\d.*exit code 0 after .*: rendering\n/,
+    /Last check +\d.*exit code 0 after .*: psk \[hidden\]/,
+    /-port 1\n.*\n? *\+port 2\n/,
+    /vpn\.conf: changed; other users may not read it/,
+    /a\.conf: it is a link to \S+token now/,
+    /Foreign file +\S+maintenance\.conf, 11 B/,
+    /Rules +web \(local \w{6}\), app/,
+    /The end of its log\n.*the model has 0 entities phase=live index=.*and reloaded/s,
+  ])
+    t.regex(text, expected);
+  for (const output of [text, json]) t.notRegex(output, /hunter2|word9|edited-by-hand|return 503/i);
+  t.regex(site.agentOf('shop')?.logs() ?? '', /inspects the site/);
+
+  // The output of the check quotes the former token, which no file has any more.
+  writeFileSync(site.etc('token'), 'another-one-42\n');
+  t.regex(await site.inspect(), /Last check .*\[hidden, because a private file has changed since\]/);
+});
+
+test('an agent answers while a command hangs, and at most once in its pause', async (t) => {
+  const site = await startSite(t, {
+    app: { reload: '! grep -q hang "$QUORATE_FILE" || { touch hangs; sleep 600; }', timeout: '10m' },
+  });
+  await site.cluster.api.request('model.update', {
+    kind: 'config',
+    id: 'app',
+    patch: { spec: { data: { text: 'hang' } } },
+  });
+  await site.until('the command', () => site.read('shop', 'hangs') === '');
+  t.regex(await site.inspect(), /Last reload +\d.*still running after/);
+
+  const ask = () =>
+    site.cluster.api.request('routers.inspect', { router: 'shop' }, { attemptMs: 20_000, timeoutMs: 20_000 });
+  const ageOf = async () =>
+    (await ask()).inspection?.programs[1]?.commands.find(({ command }) => command === 'reload')?.beganAgoMs ??
+    Number.NaN;
+  const [one, other] = [await ageOf(), await ageOf()];
+  t.true(other - one >= inspectionTimes.pauseMs - 50, `${one}, ${other}`);
+  site.agentOf('shop')?.kill('SIGKILL');
+});
+
+test('a router that cannot be asked shows its last report, and says so', async (t) => {
+  const site = await startSite(t, { app: ruleOf('app') });
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.programs?.length === 3);
+  await site.agentOf('shop')?.stop();
+  await site.until('the goodbye', async () => (await site.viewOf('shop'))?.online === false);
+  const text = await site.inspect();
+  t.regex(text, /^The router is offline\. This is its last report, of .* ago\./);
+  t.regex(text, /^app .*healthy\n +Runs +app/m);
+
+  await site.cluster.startRouter('plain');
+  await site.until('the router', async () => (await site.viewOf('plain'))?.online);
+  t.regex((await site.quorate('routers', 'inspect', 'plain')).stdout, /no agent with rules/);
+  t.regex(outputText(await site.quorate('routers', 'inspect', 'nobody')), /there is no router nobody/);
+});
