@@ -2,6 +2,7 @@
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import ava from 'ava';
 import { inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { hasKeygen } from '../../support/signers.js';
 import { startSite } from './support/inspected-site.js';
 import { outputText, ruleOf } from './support/ruled-sites.js';
@@ -78,4 +79,32 @@ test('a router that cannot be asked shows its last report, and says so', async (
   await site.until('the router', async () => (await site.viewOf('plain'))?.online);
   t.regex((await site.quorate('routers', 'inspect', 'plain')).stdout, /no agent with rules/);
   t.regex(outputText(await site.quorate('routers', 'inspect', 'nobody')), /there is no router nobody/);
+});
+
+test('no other router can answer for a site that is silent', async (t) => {
+  const site = await startSite(t);
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.programs?.length === 3);
+  const { connection, name } = site.cluster;
+  const subjects = subjectsOf(name);
+  const inspection = { programs: [], log: [{ agoMs: 0, level: 'info', text: 'from elsewhere' }] };
+  let answers = 0;
+  connection.subscribe(subjects.routerDirect('shop'), {
+    callback(_error, message) {
+      const { v, what, request } = message.json<{ v: number; what: string; request: number }>();
+      if (what !== 'inspect') return;
+      for (const router of ['shop', 'other'])
+        connection.publish(
+          subjects.routerRequest('other', 'alert'),
+          JSON.stringify({ v, router, request, inspection }),
+        );
+      answers += 1;
+    },
+  });
+  await connection.flush();
+  site.agentOf('shop')?.pause();
+  const text = await site.inspect().finally(() => site.agentOf('shop')?.resume());
+  t.is(answers, 1);
+  t.regex(text, /^The agent has not answered within 10 ?s\. This is its last report/);
+  t.notRegex(text, /from elsewhere/);
+  t.regex(await site.inspect(), /^shop has answered/);
 });
