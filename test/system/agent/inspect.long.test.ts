@@ -108,3 +108,18 @@ test('no other router can answer for a site that is silent', async (t) => {
   t.notRegex(text, /from elsewhere/);
   t.regex(await site.inspect(), /^shop has answered/);
 });
+
+test('an edit and the log show no secret, wherever it came from', async (t) => {
+  const site = await startSite(t);
+  // The log names each entity, and this one has the text of a private file as its name.
+  await site.cluster.api.request('model.create', { kind: 'configType', name: 'Xq7hunter2Zk9', spec: { schema: {} } });
+  await site.until('the line', () => site.agentOf('shop')?.logs().includes('Xq7hunter2Zk9'));
+  writeFileSync(site.etc('key'), 'Pm4correcthorse8\n', { mode: 0o600 });
+  writeFileSync(site.etc('app.conf'), `include ${site.etc('key')}\n# was Pm4correcthorse8\npassword = 4711\n`);
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.drift?.length === 1);
+  const { inspection } = await site.cluster.api.request('routers.inspect', { router: 'shop' });
+  const edit = inspection?.programs.flatMap(({ edits }) => edits.flatMap(({ lines }) => lines)).join('\n') ?? '';
+  const log = inspection?.log.map(({ text }) => text).join('\n') ?? '';
+  t.regex(edit, /^\+# was \[hidden\]\n\+password = (?!4711)/m);
+  t.regex(log, /configType \[hidden\] created/);
+});
