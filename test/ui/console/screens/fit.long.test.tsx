@@ -16,6 +16,7 @@ import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { scenario } from '../../../support/shared-setup.js';
 import {
   alertEvent,
+  answerOf,
   at,
   blankStatus,
   changeEvent,
@@ -25,6 +26,7 @@ import {
   entityOf,
   failedJoin,
   freshState,
+  healthyState,
   joinPlan,
   keys,
   pastChanges,
@@ -35,7 +37,9 @@ import {
   runningJoin,
   services,
   startAt,
+  stateAfter,
   statusOf,
+  tick,
   typing,
   undoPlan,
   undoPlanThatFails,
@@ -327,6 +331,8 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
     return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
   if (!reached.has('answer log.tail')) return [randomAnswer(random, { verb: 'log.tail', params: {}, node: 'n1' })];
   if (!reached.has('answer key.list')) return [randomAnswer(random, { verb: 'key.list', params: {} })];
+  if (!reached.has('answer routers.inspect'))
+    return [randomAnswer(random, { verb: 'routers.inspect', params: { router: 'edge-1' } })];
   if (!reached.has('answer routers.rejections'))
     return [randomAnswer(random, { verb: 'routers.rejections', params: {} })];
   if (!reached.has('answer rollout.get'))
@@ -478,6 +484,40 @@ step('the seeds reach every message, every answer, every screen and every step o
     wanted.filter((each) => !reached.has(each)),
     [],
   );
+});
+
+test("any text of a site fits the router's screen, and cannot control the terminal", (t) => {
+  const applied = { position: at(5), rejected: [], rejectedCount: 0, ignoresOtherTypes: true, configTypes: ['web'] };
+  const router = routerOf('edge-1', { applied: { ...applied, rules: [{ name: 'web', hash: 'ab' }] } });
+  const request = { verb: 'routers.inspect', params: { router: router.id } } as const;
+  for (const text of oddTexts) {
+    const program = {
+      rule: 'web',
+      types: ['web'],
+      commands: [{ command: 'reload' as const, beganAgoMs: 9, tookMs: 1, ending: text, output: text }],
+      edits: [{ path: text, summary: text, lines: [`+${text}`, text] }],
+      editCount: 2,
+      foreign: [{ path: text, bytes: 1, changedAgoMs: 1 }],
+      foreignCount: 2,
+    };
+    const inspection = { programs: [program], log: [{ agoMs: 1, level: text, text }] };
+    for (const size of sizes) {
+      const healthy = healthyState(size);
+      const listed = { ...healthy, routers: { ...healthy.routers, views: [router] } };
+      let state = stateAfter(listed, ...keys('3', 'enter'), tick(listed.now + 1));
+      state = stateAfter(state, answerOf('routers.inspect', request, { router, configs: [], inspection }));
+      let seen = '';
+      for (let page = 0; page < 8; page += 1, state = stateAfter(state, ...keys('pagedown'))) {
+        const frame = frameOf(state);
+        t.deepEqual(formFaults(frame, size), []);
+        seen += frame;
+      }
+      t.regex(seen, /Last reload.*Foreign file.*The end of its log/s);
+      t.notRegex(seen, /[\u202E\t]/);
+      // A frame has no escape sequences, so this one is left only if it was shown as text.
+      if (text.includes('\u001b')) t.regex(seen, /Last reload.*\[31mb/);
+    }
+  }
 });
 
 test("a terminal below the minimum size shows a plain message with the cluster's health", (t) => {
