@@ -89,7 +89,7 @@ export class CommandError extends StepError {
 export class RuleCommands {
   /** The files that the rule names. */
   readonly paths: readonly string[];
-  readonly log = new CommandLog();
+  readonly log = new CommandLog((said) => withoutPrivateText(said, this.#knownTexts(said)));
   hasReloaded = false;
   readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;
@@ -341,36 +341,17 @@ export class RuleCommands {
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
     const { timeout } = this.#rule;
-    const noteEnd = command && this.log.begin(command);
-    const result = await this.#limited(timeout, call.signal, (signal) =>
-      shell(line, {
-        stopsAtError: true,
-        ...options,
-        signal,
-        env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
-        timeoutMs: timeout,
-      }),
+    return this.log.record(command, () =>
+      this.#limited(timeout, call.signal, (signal) =>
+        shell(line, {
+          stopsAtError: true,
+          ...options,
+          signal,
+          env: { ...Object.fromEntries(inherited), ...own, ...(checkPaths && { QUORATE_CHECK_PATHS: checkPaths }) },
+          timeoutMs: timeout,
+        }),
+      ),
     );
-    if (result.isOk) {
-      noteEnd?.(undefined, this.#filteringLater(result.said));
-      return result;
-    }
-    const said = result.said && withoutPrivateText(result.said, this.#knownTexts(result.said));
-    noteEnd?.(result.ending, () => said);
-    return { ...result, said };
-  }
-
-  /** The output may quote a private file that has another text by then, so it is withheld in that case. */
-  #filteringLater(saidOf: (() => string) | undefined): () => string {
-    const [newest, at] = [this.#newest, Date.now()];
-    return () => {
-      const said = saidOf?.() ?? '';
-      if (said === '') return said;
-      const known = this.#knownTexts(said, newest);
-      return known.changedAt > at + 1
-        ? '[hidden, because a private file has changed since]'
-        : withoutPrivateText(said, known);
-    };
   }
 
   /** For text that the agent has worded. It names the agent's own files, which hold no secret of a program. */
@@ -396,12 +377,13 @@ export class RuleCommands {
     return work(AbortSignal.any([limit.signal, given ?? []].flat())).finally(() => clearTimeout(timer));
   }
 
-  #knownTexts(said: string, newest = this.#newest) {
+  #knownTexts(said: string) {
     const { files, folder, check, reload, health } = this.#rule;
     const { folder: ownFolder, ruleFiles = [], env } = this.#context;
+    const { data, rendered } = this.#newest;
     return knownTexts(said, {
-      ...newest,
-      data: tryOr(() => expandData(newest.data, this.#blocks), newest.data),
+      rendered,
+      data: tryOr(() => expandData(data, this.#blocks), data),
       paths: [...this.paths, ...ruleFiles, ...(folder ? filesBelow(folder.path) : [])],
       commands: [...files.map(({ render }) => render), check, reload, health].flatMap((line) => line ?? []),
       directory: this.#directory,

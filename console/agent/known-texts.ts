@@ -46,17 +46,13 @@ const withoutPasswords = (text: string): string =>
 /** The label of a key is in every such file, and in the message about a key that does not fit. */
 const pemLabels = /-----BEGIN [A-Z ]+-----/g;
 
-/**
- * Follows the paths that the output, the commands and the files name, as a script or an `include` does. `changedAt` is when one of
- * the private files that the rule has not rendered was changed last.
- */
-export function knownTexts(said: string, sources: Sources): KnownTexts & { readonly changedAt: number } {
+/** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
+export function knownTexts(said: string, sources: Sources): KnownTexts {
   const { data, rendered, paths, commands, directory, ownFolder, secrets = [] } = sources;
   const open = [textsOf(withMasks(data)), ...commands];
   const hidden = [textsOf(data), ...secrets];
   const written = new Set([...Object.keys(rendered), ...paths]);
   const named = new Set<string>();
-  let changedAt = 0;
   const isOther = (path: string): boolean => !written.has(path) && !named.has(path) && !isBelow(ownFolder, path);
   const follow = (text: string): void => {
     const names = new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name));
@@ -74,7 +70,6 @@ export function knownTexts(said: string, sources: Sources): KnownTexts & { reado
     // A script has its own messages, and the names of the programs that it runs.
     const isScript = (mode & 0o100) !== 0 && text.startsWith('#!');
     if (isPrivate) hidden.push(text);
-    if (isPrivate && !Object.hasOwn(rendered, path)) changedAt = Math.max(changedAt, statSync(path).ctimeMs);
     if ((isScript || !isPrivate) && !written.has(path)) open.push(withoutPasswords(text));
     else open.push(...(text.match(pemLabels) ?? []));
     if (!text.includes('\0')) follow(text);
@@ -87,7 +82,7 @@ export function knownTexts(said: string, sources: Sources): KnownTexts & { reado
     if (version) add(path, version.mode, String(version.bytes ?? ''));
   for (const path of written) read(path);
   for (const path of named) read(path);
-  return { open: inBothCases([...open, ...written, ...named, ownFolder]), hidden: inBothCases(hidden), changedAt };
+  return { open: inBothCases([...open, ...written, ...named, ownFolder]), hidden: inBothCases(hidden) };
 }
 
 /** nginx, for one, quotes a name in lower case. */

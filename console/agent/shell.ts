@@ -29,8 +29,7 @@ export type Ending =
   | { readonly type: 'interrupted' | 'overflow' };
 
 export type ShellResult =
-  /** Few callers need `said`, so it is computed on request. */
-  | { readonly isOk: true; readonly output: Buffer; readonly said?: () => string }
+  | { readonly isOk: true; readonly output: Buffer; readonly said?: string }
   /** `said` has a line for the end of the error output, and one for that of the output, unless that is empty. */
   | { readonly isOk: false; readonly ending: Ending; readonly said: string };
 
@@ -99,10 +98,10 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   const ending: Ending =
     stoppedFor ??
     (child.signalCode === null ? { type: 'exit', code: child.exitCode } : { type: 'signal', signal: child.signalCode });
-  return { isOk: false, ending, said: said() };
+  return { isOk: false, ending, said };
 }
 
-const endsOf = (tails: readonly Tail[]) => (): string =>
+const endsOf = (tails: readonly Tail[]): string =>
   endsWithin(
     tails.map((each) => each.text()),
     tailBytesMax,

@@ -1,5 +1,5 @@
 /** `quorate routers inspect`, with a real agent. */
-import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import ava from 'ava';
 import { inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
@@ -41,7 +41,18 @@ test('an inspection shows the state, the commands and the files of each program,
 
   // The output of the check quotes the former token, which no file has any more.
   writeFileSync(site.etc('token'), 'another-one-42\n');
-  t.regex(await site.inspect(), /Last check .*\[hidden, because a private file has changed since\]/);
+  t.regex(await site.inspect(), /Last check .*: psk \[hidden\]/);
+});
+
+test('the output of a command shows no text of a private file that was deleted since', async (t) => {
+  const folder = mkdtempSync('/tmp/quorate-secret-');
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  writeFileSync(`${folder}/once`, 'Vt3batterystaple5\n', { mode: 0o600 });
+  const site = await startSite(t, { app: { reload: `cat ${folder}/once` } });
+  rmSync(`${folder}/once`);
+  const text = await site.inspect();
+  t.regex(text, /Last reload .*: \[hidden\]/);
+  t.notRegex(text, /batterystaple/);
 });
 
 test('an agent answers while a command hangs, and at most once in its pause', async (t) => {

@@ -1,7 +1,9 @@
 /** The bounds of an agent's answer to an inspection: its size, and how often it is given. */
 import test from 'ava';
 import * as fc from 'fast-check';
+import { CommandLog } from '../../../../console/agent/command-log.js';
 import { bounded } from '../../../../console/agent/inspection.js';
+import type { ShellResult } from '../../../../console/agent/shell.js';
 import { Inspector } from '../../../../messaging/clients/router/session/inspector.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import {
@@ -78,4 +80,26 @@ test('requests within the pause get one answer after it, and a failed inspection
     }
   }
   t.deepEqual(sent, ['1 at 0', `4 at ${inspectionTimes.pauseMs}`, `6 at ${3 * inspectionTimes.pauseMs}`]);
+});
+
+test('an idle site spends at most 1% of its time on filtering the output of health checks that pass', async (t) => {
+  let [nowMs, filteredMs] = [0, 0];
+  const filter = (said: string) => {
+    [nowMs, filteredMs] = [nowMs + 500, filteredMs + 500];
+    return said.toUpperCase();
+  };
+  const log = new CommandLog(filter, () => nowMs);
+  const outputAfter = async (result: ShellResult) => {
+    nowMs += 10_000;
+    await log.record('health', async () => result);
+    return log.runs()[0]?.output;
+  };
+  const passed = (said: string) => outputAfter({ isOk: true, output: Buffer.alloc(0), said });
+  for (let run = 0; run < 20; run++) t.is(await passed('ok'), 'OK');
+  t.is(filteredMs, 500);
+  const outputs: unknown[] = [];
+  for (let run = 0; run < 100; run++) outputs.push(await passed(`run ${run}`));
+  t.deepEqual(outputs.slice(0, 2), ['RUN 0', '[output not kept]']);
+  t.true(filteredMs <= 0.01 * nowMs && filteredMs > 5_000, `${filteredMs} of ${nowMs} ms`);
+  t.is(await outputAfter({ isOk: false, ending: { type: 'exit', code: 1 }, said: 'down' }), 'DOWN');
 });
