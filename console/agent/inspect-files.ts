@@ -1,6 +1,5 @@
 /** What an inspection shows of the files of a rule. It has no contents of a private or a foreign file. */
 import { isUtf8 } from 'node:buffer';
-import { lstatSync } from 'node:fs';
 import { basename } from 'node:path';
 import { lineDiff } from '../../messaging/rules/model/line-diff.js';
 import { withMasks } from '../../messaging/util/masks.js';
@@ -8,7 +7,7 @@ import { tryOr } from '../../messaging/util/try-or.js';
 import type { FileEdit, InspectedProgram } from '../../messaging/wire/schemas/inspection.js';
 import type { FilesContext } from './commands.js';
 import { type FileVersion, realPathOf } from './file-version.js';
-import { filesBelow } from './folder.js';
+import { entryAt, filesBelow } from './folder.js';
 import { isPrivateFile } from './known-texts.js';
 import { withContents } from './record.js';
 import type { SiteFiles } from './site-files.js';
@@ -18,31 +17,44 @@ const comparedBytesMax = 1024 * 1024;
 
 type Files = Pick<InspectedProgram, 'edits' | 'editCount' | 'foreign' | 'foreignCount'>;
 
-/** @param filter removes private text from these lines */
+/** Removes private text from these lines. */
+export type Filter = (lines: readonly string[]) => readonly string[];
+
 export function inspectFiles(
   site: SiteFiles,
   folder: string | undefined,
   context: FilesContext,
-  filter: (lines: readonly string[]) => readonly string[],
+  filter: Filter,
 ): Files {
   const edited = site.drift();
-  const own = site.filesOf(site.loaded);
-  const present = tryOr(() => site.read(), undefined);
-  const edits = edited.slice(0, editsMax).map((path): FileEdit => {
-    if (present === undefined)
-      return { path, summary: 'it cannot be compared, because a file of the rule cannot be read', lines: [] };
-    const loaded = withContents(context, { [path]: own[path] ?? null })[path] ?? null;
-    const { summary, lines = [] } = editOf(path, loaded, present[path] ?? null);
-    const texts = lines.length > 0 ? filter(lines.map((line) => line.slice(1))) : [];
-    return { path, summary, lines: lines.map((line, at) => (/^[-+ ]/.test(line) ? `${line[0]}${texts[at]}` : line)) };
-  });
+  const edits = edited.length === 0 ? [] : filtered(editsOf(site, edited.slice(0, editsMax), context), filter);
   const managed = new Set([...site.paths, ...(context.ruleFiles ?? [])]);
   const foreign = (folder === undefined ? [] : filesBelow(folder)).flatMap((path) => {
-    const found = managed.has(path) ? undefined : tryOr(() => lstatSync(path), undefined);
+    const found = managed.has(path) ? undefined : entryAt(path);
     return found ? { path, bytes: found.size, changedAgoMs: Math.max(0, Math.round(Date.now() - found.ctimeMs)) } : [];
   });
   foreign.sort((one, other) => one.changedAgoMs - other.changedAgoMs);
   return { edits, editCount: edited.length, foreign: foreign.slice(0, foreignMax), foreignCount: foreign.length };
+}
+
+function editsOf(site: SiteFiles, paths: readonly string[], context: FilesContext): readonly FileEdit[] {
+  const own = site.filesOf(site.loaded);
+  const present = tryOr(() => site.read(), undefined);
+  return paths.map((path) => {
+    if (present === undefined)
+      return { path, summary: 'it cannot be compared, because a file of the rule cannot be read', lines: [] };
+    const loaded = withContents(context, { [path]: own[path] ?? null })[path] ?? null;
+    const { summary, lines = [] } = editOf(path, loaded, present[path] ?? null);
+    return { path, summary, lines: [...lines] };
+  });
+}
+
+/** Calls the filter once for all lines, because each call reads the site's files. */
+function filtered(edits: readonly FileEdit[], filter: Filter): FileEdit[] {
+  const all = edits.flatMap(({ lines }) => lines.map((line) => line.slice(1)));
+  const texts = (all.length > 0 ? filter(all) : []).values();
+  const shown = (line: string, text = ''): string => (/^[-+ ]/.test(line) ? `${line[0]}${text}` : line);
+  return edits.map((edit) => ({ ...edit, lines: edit.lines.map((line) => shown(line, texts.next().value)) }));
 }
 
 const accessText = ({ mode, uid, gid }: FileVersion): string =>

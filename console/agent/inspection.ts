@@ -3,6 +3,7 @@ import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { jsonBytes } from '../../messaging/util/json-size.js';
 import { type LogEntry, logText } from '../../messaging/util/log-line.js';
 import { type Inspection, inspectionBytesMax } from '../../messaging/wire/schemas/inspection.js';
+import type { Filter } from './inspect-files.js';
 
 const linesKeptMax = 40;
 
@@ -19,8 +20,7 @@ export class RecentLog {
     };
   }
 
-  /** @param filter removes private text from these lines */
-  lines(filter: (lines: readonly string[]) => readonly string[]): Inspection['log'] {
+  lines(filter: Filter): Inspection['log'] {
     const texts = filter(this.#entries.map(logText));
     return this.#entries.map(({ atMs, level }, at) => ({
       agoMs: Math.round(performance.now() - atMs),
@@ -30,22 +30,23 @@ export class RecentLog {
   }
 }
 
-/** Ever shorter forms. The last one fits for the largest number of rules. */
+/** Ever shorter forms. */
 const forms = [
   { characters: 1_000, items: 40, lines: 200 },
   { characters: 400, items: 20, lines: 40 },
   { characters: 200, items: 5, lines: 12 },
   { characters: 100, items: 2, lines: 0 },
-  { characters: 0, items: 0, lines: 0 },
-] as const;
+];
+/** This form fits for the largest number of rules. */
+const shortestForm = { characters: 0, items: 0, lines: 0 };
 
 /** Pure. The counts stay, so a reader sees what is left out. */
 export function bounded(whole: Inspection): Inspection {
   const shortened = forms.values().map((form) => inForm(whole, form));
-  return shortened.find((each) => jsonBytes(each) <= inspectionBytesMax) ?? { programs: [], log: [] };
+  return shortened.find((each) => jsonBytes(each) <= inspectionBytesMax) ?? inForm(whole, shortestForm);
 }
 
-function inForm({ programs, log }: Inspection, { characters, items, lines }: (typeof forms)[number]): Inspection {
+function inForm({ programs, log }: Inspection, { characters, items, lines }: typeof shortestForm): Inspection {
   const head = (text: string): string =>
     text.length > characters ? `${text.slice(0, characters).toWellFormed()}…` : text;
   const tail = (text: string): string =>
