@@ -55,24 +55,6 @@ const turnMsMax = 10;
 const visitMsMax = 500;
 const unknownData: Data = { hash: undefined, command: undefined };
 
-/** Gives each write that is not the last of its command the name of that command. */
-export async function withCommands(
-  history: ConfigHistory,
-  model: Pick<ModelStore, 'outcomeOf'>,
-  changes: readonly PastChange[],
-): Promise<PastChange[]> {
-  let named = [...changes];
-  await history.visit([{ id: '' }], () => {
-    named = changes.map((change) => {
-      const row = model.outcomeOf(change.requestId);
-      const last = row && row.type !== 'refused' ? history.changeOf(commandIdOf(row))?.position : undefined;
-      return last === undefined || last.index === change.position.index ? change : { ...change, partOf: last };
-    });
-    return false;
-  });
-  return named;
-}
-
 export class ConfigHistory {
   readonly #storage: { readonly model: ModelStore };
   readonly #now: () => number;
@@ -99,16 +81,41 @@ export class ConfigHistory {
    */
   async visit<Router extends { readonly id: string }>(routers: readonly Router[], use: (router: Router) => boolean) {
     const endsAtMs = this.#now() + visitMsMax;
+    await this.#whenRead(
+      routers,
+      (router) => this.#readConfigOf(router.id),
+      (router) => use(router) && this.#now() <= endsAtMs,
+    );
+  }
+
+  /** Gives each write that is not the last of its command the name of that command. */
+  async withCommands(changes: readonly PastChange[]): Promise<PastChange[]> {
+    const named: PastChange[] = [];
+    await this.#whenRead(
+      changes,
+      () => false,
+      (change) => {
+        const row = this.#storage.model.outcomeOf(change.requestId);
+        const last = row && row.type !== 'refused' ? this.changeOf(commandIdOf(row))?.position : undefined;
+        named.push(last === undefined || last.index === change.position.index ? change : { ...change, partOf: last });
+        return true;
+      },
+    );
+    return named;
+  }
+
+  /** Calls `use` for each item in a turn in which the index is complete, and `readMore` has returned false for that item. */
+  async #whenRead<Item>(items: readonly Item[], readMore: (item: Item) => boolean, use: (item: Item) => boolean) {
     let isCaughtUp = false;
-    for (const router of routers) {
+    for (const item of items) {
       for (let isReady = false; !isReady;) {
         if (!this.#budget.hasRoom) {
           await nextTurn();
           isCaughtUp = false;
         } else if (!isCaughtUp) isCaughtUp = this.#readRows();
-        else isReady = !this.#readConfigOf(router.id);
+        else isReady = !readMore(item);
       }
-      if (!use(router) || this.#now() > endsAtMs) return;
+      if (!use(item)) return;
     }
   }
 

@@ -19,7 +19,7 @@ import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
 import type { ConfigHistory, ConfigState, Data } from './config-history.js';
 
-export type History = Omit<ConfigHistory, 'visit'>;
+export type History = Omit<ConfigHistory, 'visit' | 'withCommands'>;
 export type Reporting = Pick<RouterView, 'id' | 'online' | 'applied' | 'contents' | 'position' | 'lastContactMs'>;
 
 /** The data of one type that the model gives a router. */

@@ -13,7 +13,7 @@ import type { Storage } from '../../../storage/index.js';
 import { answerHistory } from '../../changes/history-answer.js';
 import type { Context } from '../../context/index.js';
 import { pageBytesMax, type Reading } from '../../limits/answers.js';
-import { type ConfigHistory, withCommands } from '../../rollouts/config-history.js';
+import type { ConfigHistory } from '../../rollouts/config-history.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
@@ -78,7 +78,7 @@ export function readVerbs(
     'model.history': async (params) => {
       await readBarrier(replica());
       const page = await answerHistory(storage.model, params, connections.service.info?.max_payload);
-      return params.named ? { ...page, changes: await withCommands(history, storage.model, page.changes) } : page;
+      return params.named ? { ...page, changes: await history.withCommands(page.changes) } : page;
     },
   } satisfies Partial<ApiHandlers>;
 }
