@@ -91,41 +91,39 @@ export const areAllCurrent = ({ count, current }: RouterComparison): boolean => 
 /** More routers with the same cause share one line. JSON has all of them. */
 const listedMax = 5;
 
+type Named = Omit<JudgedRouter, 'configs'>;
+
+const nameOf = ({ id, reportedMsAgo }: Named): string =>
+  reportedMsAgo === undefined ? id : `${id} (offline, reported ${formatAge(reportedMsAgo)} ago)`;
+
+function groupName(routers: readonly Named[]): string {
+  const ids = routers.map(({ id }) => id);
+  const ages = routers.flatMap(({ reportedMsAgo }) => reportedMsAgo ?? []);
+  if (ages.length === 0) return namesText(ids, ids.length);
+  const oldest = formatAge(ages.reduce((one, other) => Math.max(one, other)));
+  return `${namesText(ids, ids.length)} (${formatCount(ages.length)} offline, reported up to ${oldest} ago)`;
+}
+
+function section(title: string, routers: readonly JudgedRouter[]): readonly string[] {
+  const rows = routers.flatMap((router) =>
+    router.configs.map(({ type, config, reason }) => ({ ...router, type, reason, name: config ?? type })),
+  );
+  const lines = [...Map.groupBy(rows, ({ type, reason }) => `${type} ${reason}`).values()].flatMap((same) => {
+    const [first] = same;
+    if (first === undefined || same.length <= listedMax)
+      return same.map((row) => `${nameOf(row)}  ${row.name}: ${row.reason}`);
+    return `${groupName(same)}  ${same.every(({ name }) => name === first.name) ? first.name : first.type}: ${first.reason}`;
+  });
+  return lines.length > 0 ? [title, ...lines.map((line) => clean(`  ${line}`))] : [];
+}
+
 export function comparisonLines({ count, current, differing, unknown, offline }: RouterComparison): readonly string[] {
   if (count === 0) return ['These files describe no enabled router with a config, and no config that one uses.'];
-  const nameOf = ({ id, reportedMsAgo }: Omit<JudgedRouter, 'configs'>): string =>
-    reportedMsAgo === undefined ? id : `${id} (offline, reported ${formatAge(reportedMsAgo)} ago)`;
-  const namesOf = (routers: readonly Omit<JudgedRouter, 'configs'>[]): readonly string[] => {
-    if (routers.length <= listedMax) return routers.map(nameOf);
-    const ages = routers.flatMap(({ reportedMsAgo }) => reportedMsAgo ?? []);
-    const age =
-      ages.length === 0
-        ? ''
-        : ` (${formatCount(ages.length)} offline, reported up to ${formatAge(ages.reduce((one, other) => Math.max(one, other)))} ago)`;
-    return [
-      `${namesText(
-        routers.map(({ id }) => id),
-        routers.length,
-      )}${age}`,
-    ];
-  };
-  const section = (title: string, routers: readonly JudgedRouter[]): readonly string[] => {
-    const all = routers.flatMap((router) => {
-      return router.configs.map(({ type, config, reason }) => ({ ...router, type, reason, name: config ?? type }));
-    });
-    const lines = [...Map.groupBy(all, ({ type, reason }) => `${type} ${reason}`).values()].flatMap((same) => {
-      const isShared = same.every(({ name }) => name === same[0]?.name);
-      return namesOf(same).map((names, at) => {
-        const { name, type, reason } = same[at] ?? {};
-        return clean(`  ${names}  ${isShared || same.length <= listedMax ? name : type}: ${reason}`);
-      });
-    });
-    return lines.length > 0 ? [title, ...lines] : [];
-  };
+  const silent = offline.length <= listedMax ? offline.map(nameOf) : [groupName(offline)];
   return [
     ...section('Not current, or unhealthy:', differing),
     ...section('Unknown:', unknown),
-    ...(offline.length > 0 ? ['Current by their last report:', ...namesOf(offline).map((names) => `  ${names}`)] : []),
+    ...(offline.length > 0 ? ['Current by their last report:', ...silent.map((names) => `  ${names}`)] : []),
     `${current} of ${plural(count, 'router')} ${count === 1 ? 'is' : 'are'} current and not unhealthy.`,
   ];
 }

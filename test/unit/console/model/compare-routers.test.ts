@@ -1,5 +1,5 @@
 import test from 'ava';
-import { areAllCurrent, compareRouters } from '../../../../console/model/compare-routers.js';
+import { areAllCurrent, compareRouters, comparisonLines } from '../../../../console/model/compare-routers.js';
 import { describedConfigs } from '../../../../console/reconcile/described-configs.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
@@ -53,4 +53,24 @@ test('a router without configs counts only while it runs one that was removed', 
     compareRouters({ held: after, position: at(5), after, described: describedConfigs(after, () => true), rows });
   t.like(compare([row({ state: 'gone-back' })]), { count: 1, differing: [{ id: 'shop' }] });
   t.is(compare([]).count, 0);
+});
+
+test('more than five routers with the same cause share one line', (t) => {
+  const routers = (count: number, reason: string, configOf: (id: string) => string) =>
+    Array.from({ length: count }, (_, at) => {
+      const id = `${reason}-${at}`;
+      const configs = [{ type: 'web.v1', state: 'unknown' as const, config: configOf(id), reason }];
+      return { id, reportedMsAgo: 60_000 * (1 + (at % 5)), configs };
+    });
+  const lines = comparisonLines({
+    count: 9_002,
+    current: 3_000,
+    differing: [...routers(2, 'few', () => 'web'), ...routers(3_000, 'shared', () => 'web')],
+    unknown: routers(3_000, 'own', (id) => id),
+    offline: routers(3_000, 'silent', () => 'web'),
+  });
+  t.is(lines.length, 9);
+  t.regex(lines[2] ?? '', /^ {2}few-1 \(offline, reported 2 min ago\) {2}web: few$/);
+  t.regex(lines[3] ?? '', /^ {2}shared-0, .* more \(3,000 offline, reported up to 5 min ago\) {2}web: shared$/);
+  t.regex(lines[5] ?? '', /^ {2}own-0, .* {2}web\.v1: own$/);
 });
