@@ -57,3 +57,25 @@ test('a command above the limit can be undone until others follow, and is then t
   t.is(whole, writes - trimmed);
   await cluster.end();
 });
+
+test('the undo of a change that is too large for its plan does not say that its values are lost', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  const { api } = cluster;
+  const dataOf = (letter: string) => ({ rows: Array.from({ length: 20_000 }, () => letter.repeat(7)) });
+  const type = { kind: 'configType', id: 'any', name: 'any', spec: { schema: { type: 'object' } } };
+  await eventually(() => api.request('model.create', type), { what: 'configs', timeoutMs });
+  const config = { kind: 'config', id: 'list' };
+  await api.request('model.create', { ...config, name: 'list', spec: { type: 'any', data: dataOf('a') } });
+  await api.request(
+    'model.update',
+    { ...config, patch: { spec: { data: dataOf('b') } } },
+    { requestId: 'large-change' },
+  );
+  t.true((await api.request('model.plan-undo', { change: 'large-change', writes: true })).change.trimmed);
+  const { stderr, code } = await quorateOn(cluster, { timeoutMs })('model', 'undo', 'large-change', '--yes');
+  t.regex(stderr, /^Undo: updated config list/m);
+  t.notRegex(stderr, /not kept/);
+  t.is(code, 0);
+  t.deepEqual((await api.request('model.get', config)).entity.spec['data'], dataOf('a'));
+  await cluster.end();
+});
