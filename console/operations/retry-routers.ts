@@ -18,7 +18,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { allRouters } from '../model-access/read-routers.js';
-import { editsText } from '../presentation/retry-checks.js';
+import { editsText, onlyWaits } from '../presentation/retry-checks.js';
 import { clean } from '../presentation/text.js';
 import { pollReports } from '../rollout/drive/poll-reports.js';
 import { waitDefaultMs } from '../rollout/flows/wait.js';
@@ -98,9 +98,6 @@ export async function retry(
   refuseHolds(named);
   return { applied: outcome.applied, unhealthy: outcome.unhealthy, edits };
 }
-
-const onlyWaits = (view: RouterView): boolean =>
-  view.applied?.window?.waiting !== undefined && !needsRetry(reportOf(view)) && !isUnhealthyAgent(reportOf(view));
 
 function editsOf(routers: readonly RouterView[]) {
   return routers.flatMap((view) => {

@@ -34,6 +34,12 @@ export function editsText({
   return `will replace the changes made by hand to ${files.join(', ')}; ${copy}`;
 }
 
+/** Whether a retry would only apply the changes that wait for the router's window. */
+export function onlyWaits(view: RouterView): boolean {
+  const report = reportOf(view);
+  return report?.window?.waiting !== undefined && !needsRetry(report) && !isUnhealthyAgent(report);
+}
+
 export function retryChecks(view: RouterView | undefined): readonly RetryCheck[] {
   if (view?.online !== true) return [check('bad', 'The router is not online.')];
   const report = reportOf(view);
@@ -41,7 +47,6 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     isHeld(each) ? 'held' : 'rejected',
   );
   const ill = report && isUnhealthyAgent(report) ? unhealthyPrograms(report) : [];
-  const waits = report?.window?.waiting !== undefined && !needsRetry(report) && ill.length === 0;
   const effects = [
     ...rejected.map(({ kind, id, reason }) =>
       check('warn', `It tries ${kind} ${id} again, which may do the same harm.`, reason),
@@ -50,7 +55,7 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     ...ill.map(({ types, health }) =>
       check('info', `It reloads ${types.join(', ')}, which is unhealthy.`, health?.reason),
     ),
-    ...(waits ? [check('warn', 'It applies the changes that wait for its window, at once.')] : []),
+    ...(onlyWaits(view) ? [check('warn', 'It applies the changes that wait for its window, at once.')] : []),
   ];
   const holds =
     held.length > 0

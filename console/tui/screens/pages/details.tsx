@@ -1,6 +1,7 @@
 /** The detail screens of a router, an entity, an event and a snapshot. */
 
 import { leaderOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { withMasks } from '../../../../messaging/util/masks.js';
 import { joinPhrases, volatile } from '../../../../messaging/util/phrase.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
@@ -68,7 +69,7 @@ export function Router({ facts, routers, running, router, site, mayAsk }: Router
   const view = routers.views.find((each) => each.id === router);
   const gone = `Router ${viewport.routerName(router)} is no longer in the list of routers.`;
   if (view === undefined) return <TextScreen lines={sentenceLines(glyphs.warn, gone, viewport.width, 'warn')} />;
-  const isAgent = view.applied?.ignoresOtherTypes === true && running.error === null;
+  const isAgent = reportOf(view)?.isAgent === true && running.error === null;
   const details = isAgent
     ? siteLines(viewport, view, running.rows, site, mayAsk)
     : runningLines(running, viewport.width);

@@ -1,5 +1,6 @@
 /** The programs of an agent: one row for each, and what the agent has answered about them. */
 
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
@@ -17,7 +18,7 @@ import { diffRows, fieldLines, sentenceLines } from './text.js';
 const nameCellsMax = 24;
 
 export function programRows(router: RouterView, configs: readonly RunningConfig[], width: number): readonly Spans[] {
-  if (router.applied?.ignoresOtherTypes !== true) return [];
+  if (!reportOf(router)?.isAgent) return [];
   const programs = programSummaries({ router, configs, at: 0 });
   const nameWidth = Math.min(nameCellsMax, Math.max(...programs.map(({ name }) => cells(name))));
   const names = cutNames(

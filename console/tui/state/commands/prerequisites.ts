@@ -2,6 +2,7 @@
  * What a command needs before it can run. A command that has no target now, such as a join without a blank controller,
  * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
  */
+
 import { configurationOf, leaderOf, membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { OperationParameters } from '../../../../messaging/wire/schemas/operations.js';
@@ -11,6 +12,7 @@ import { findProcess } from '../processes.js';
 import { paletteHint, type State } from '../state.js';
 import { unheardText } from '../unknown.js';
 import { type Command, plain, verbOf } from './command.js';
+import { routerVerbs } from './routers.js';
 
 interface Prerequisite {
   readonly title: string;
@@ -223,7 +225,7 @@ const controllerVerbs = [
 /** A sentence about the operand that names nothing, followed by a space. Empty if there is none. */
 function unknownIn(state: State, verb: string, operands: string): string {
   if (operands === '') return '';
-  if (['inspect', 'retry', 'disable', 'enable'].includes(verb)) return `${operands} is no such router. `;
+  if (routerVerbs.includes(verb)) return `${operands} is no such router. `;
   if (verb === 'edit' || verb === 'delete') return `${operands} is not selected. `;
   if (['watch', 'cancel', 'resume'].includes(verb)) return `${operands} is not the id of such an operation. `;
   if (verb === 'restore' || verb === 'verify') return `No controller lists ${operands}. `;

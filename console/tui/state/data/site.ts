@@ -1,4 +1,5 @@
 /** Asks the agent of the open router. Its link may be metered, so it is asked again only on request, or when its report changes. */
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { AnswerTo, Step } from '../messages.js';
@@ -17,7 +18,7 @@ export function pollSite(given: State): Step<State> {
   const view = place.screen === 'router' ? given.routers.views.find(({ id }) => id === place.router) : undefined;
   const state = given.site.router === view?.id ? given : { ...given, site: { ...unaskedSite, router: view?.id } };
   const { site } = state;
-  if (view?.applied?.ignoresOtherTypes !== true || state.access !== 'admin' || !mayAsk(state) || site.pending > 0)
+  if (!view || !reportOf(view)?.isAgent || state.access !== 'admin' || !mayAsk(state) || site.pending > 0)
     return [state, []];
   const trouble = troubleOf(view);
   if (site.notBefore > 0 && site.trouble === trouble) return [state, []];
