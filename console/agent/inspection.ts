@@ -1,4 +1,5 @@
 /** Keeps the end of the agent's log, and fits an inspection into one message. */
+import { isDeepStrictEqual } from 'node:util';
 import type { RouterLog } from '../../messaging/clients/router/index.js';
 import { jsonBytes } from '../../messaging/util/json-size.js';
 import { type LogEntry, logText } from '../../messaging/util/log-line.js';
@@ -14,6 +15,9 @@ export class RecentLog {
   /** Returns a log that also writes here. */
   tee(log: RouterLog): RouterLog {
     return (level, message, fields = {}) => {
+      // Each inspection is logged, and repeated ones must not displace the lines that the operator looks for.
+      const last = this.#entries.at(-1);
+      if (last?.message === message && isDeepStrictEqual(last.fields, fields)) this.#entries.pop();
       this.#entries.push({ at: Date.now(), atMs: performance.now(), level, message, by: {}, fields });
       this.#entries.splice(0, this.#entries.length - linesKeptMax);
       log(level, message, fields);

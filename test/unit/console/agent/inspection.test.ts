@@ -2,7 +2,7 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import { CommandLog } from '../../../../console/agent/command-log.js';
-import { bounded } from '../../../../console/agent/inspection.js';
+import { bounded, RecentLog } from '../../../../console/agent/inspection.js';
 import type { ShellResult } from '../../../../console/agent/shell.js';
 import { Inspector } from '../../../../messaging/clients/router/session/inspector.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
@@ -102,4 +102,15 @@ test('an idle site spends at most 1% of its time on filtering the output of heal
   t.deepEqual(outputs.slice(0, 2), ['RUN 0', '[output not kept]']);
   t.true(filteredMs <= 0.01 * nowMs && filteredMs > 5_000, `${filteredMs} of ${nowMs} ms`);
   t.is(await outputAfter({ isOk: false, ending: { type: 'exit', code: 1 }, said: 'down' }), 'DOWN');
+});
+
+test('a line that is repeated displaces no other line of the log', (t) => {
+  const recent = new RecentLog();
+  const log = recent.tee(() => undefined);
+  for (const type of ['web', 'app']) log('warn', 'reload failed', { type });
+  for (let times = 0; times < 100; times++) log('info', 'ann inspects the site');
+  t.deepEqual(
+    recent.lines((lines) => lines).map(({ text }) => text),
+    ['reload failed type=web', 'reload failed type=app', 'ann inspects the site'],
+  );
 });
