@@ -12,7 +12,7 @@ import {
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 import { type Cell, stateCell } from './columns/column.js';
-import { formatAge, formatBytes, formatCount, formatDuration, formatTime } from './format.js';
+import { formatAge, formatBytes, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { runningChange, runningName, runningState } from './running-configs.js';
 import type { Tone } from './tones.js';
 
@@ -54,7 +54,10 @@ function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
   const { types, rejected, health } = program;
   const configs = site.configs.filter(({ type }) => types.includes(type));
   const inspected = site.inspection?.programs.find((each) => each.types.some((type) => types.includes(type)));
-  const illness = health?.healthy === false ? (health.reason ?? '') : undefined;
+  // The router begins a reason with the program's types, which are the heading here.
+  const prefix = `${types.join(', ')}: `;
+  const own = (reason = ''): string => (reason.startsWith(prefix) ? reason.slice(prefix.length) : reason);
+  const illness = health?.healthy === false ? own(health.reason) : undefined;
   const since = inspected?.healthForMs === undefined ? '' : ` since ${formatTime(site.at - inspected.healthForMs)}`;
   const facts: Fact[] = [
     ...configs.map(
@@ -75,11 +78,17 @@ function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
       value: `${kind} ${id}: ${reason}`,
       tone: 'bad',
     })),
-    reason: rejected[0]?.reason ?? illness ?? '',
+    reason: own(rejected[0]?.reason) || illness || filesText(inspected),
     facts: inspected
       ? [...facts, ...inspected.commands.map((run) => commandFact(run, site.at)), ...fileFacts(inspected, site.at)]
       : facts,
   };
+}
+
+function filesText({ editCount = 0, foreignCount = 0 }: Partial<InspectedProgram> = {}): string {
+  return [editCount > 0 && plural(editCount, 'edited file'), foreignCount > 0 && plural(foreignCount, 'foreign file')]
+    .filter(Boolean)
+    .join(', ');
 }
 
 function verdictOf(program: ProgramReport, configs: readonly RunningConfig[]): Cell {

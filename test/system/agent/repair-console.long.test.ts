@@ -45,14 +45,15 @@ for (const [columns, rows] of [
     const site = await startSite(t, { app });
     writeFileSync(site.at('shop', 'down'), '');
     writeFileSync(site.etc('app.conf'), 'port 2\npassword = first-word9\n');
+    writeFileSync(site.etc('web.d/stray.conf'), 'return 503\n');
     const { terminal, sees, enter } = await openConsole(t, site, columns, rows);
     await sees(/is unhealthy.*:inspect shop.*:retry shop.*\n.{0,3}shop .*✖ unhealthy/s);
     await terminal.sendKeys('3');
-    await sees(/app +▲ drifted +✖ unhealthy +.*connection refused.*web +● applied +● healthy/s);
+    await sees(/app +▲ drifted +✖ unhealthy +connection refused.*web +● applied +● healthy/s);
     await terminal.sendKeys('a');
     await sees(/1\W+Inspect shop.*2 +Retry shop.*3 +Disable shop/s);
     await terminal.sendKeys('1');
-    await sees(/The site answered.*Last health .*exit code 7/s);
+    await sees(/web +● applied +● healthy +1 foreign file.*The site answered.*Last health .*exit code 7/s);
     await enter('/port 2');
     await sees(/-port 1 *\n *\+port 2/);
     await enter(':retry shop');

@@ -73,7 +73,7 @@ export function Router({ facts, routers, running, router, site, mayAsk }: Router
   const details = isAgent
     ? siteLines(viewport, view, running.rows, site, mayAsk)
     : runningLines(running, viewport.width);
-  return <TextScreen lines={routerLines(viewport, facts, routers, view, running.rows, details)} />;
+  return <TextScreen lines={routerLines(viewport, facts, routers, view, running.rows, details, site.inspection)} />;
 }
 
 export function routerLines(
@@ -83,6 +83,7 @@ export function routerLines(
   view: RouterView,
   configs: RunningData['rows'] = [],
   details: readonly Spans[] = [],
+  inspection?: SiteData['inspection'],
 ): readonly Spans[] {
   const { width } = viewport;
   const { readAt, error } = routers;
@@ -97,7 +98,7 @@ export function routerLines(
     heading,
     ...errorLines(view.refused, width),
     ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
-    ...programRows(view, configs, width),
+    ...programRows(view, configs, width, inspection),
     ...rejectionLines(viewport, view),
     ...details,
     ...id,

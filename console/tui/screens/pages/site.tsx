@@ -2,6 +2,7 @@
 
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
+import type { Inspection } from '../../../../messaging/wire/schemas/inspection.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
 import { formatAge } from '../../../presentation/format.js';
@@ -17,9 +18,14 @@ import { diffRows, fieldLines, sentenceLines } from './text.js';
 
 const nameCellsMax = 24;
 
-export function programRows(router: RouterView, configs: readonly RunningConfig[], width: number): readonly Spans[] {
+export function programRows(
+  router: RouterView,
+  configs: readonly RunningConfig[],
+  width: number,
+  inspection?: Inspection,
+): readonly Spans[] {
   if (!reportOf(router)?.isAgent) return [];
-  const programs = programSummaries({ router, configs, at: 0 });
+  const programs = programSummaries({ router, configs, inspection, at: 0 });
   const nameWidth = Math.min(nameCellsMax, Math.max(...programs.map(({ name }) => cells(name))));
   const names = cutNames(
     programs.map(({ name }) => name),
