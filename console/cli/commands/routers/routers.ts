@@ -21,7 +21,7 @@ import {
   routerColumns,
   unprovenConfigs,
 } from '../../../presentation/columns/routers.js';
-import { byText, plural } from '../../../presentation/format.js';
+import { byText, formatCount, plural } from '../../../presentation/format.js';
 import {
   type LabelledRouter,
   labelledRouters,
@@ -131,12 +131,12 @@ function shown(
     stuck: all.filter((each) => each.stuck).length,
     unhealthy: all.filter(isUnhealthy).length,
     drifted: all.filter(hasDrifted).length,
-  }).flatMap(([trouble, count]) => (count === 0 ? [] : [`, ${count} ${trouble}`]));
+  }).flatMap(([trouble, count]) => (count === 0 ? [] : [`, ${formatCount(count)} ${trouble}`]));
   const json = { known: all.length, online, inSync, routers: routers.map(withoutEntity), missing };
   const head =
     all.length === 0
       ? `No router ${given.selector.length === 0 ? '' : 'that matches the selector '}has connected yet.`
-      : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync${troubles.join('')}`;
+      : `${plural(all.length, 'router')}, ${formatCount(online)} online, ${formatCount(inSync)} in sync${troubles.join('')}`;
   const table =
     routers.length === 0
       ? []
