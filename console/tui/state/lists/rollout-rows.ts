@@ -81,9 +81,10 @@ function summaryRows(state: State, summary: ReportSummary): readonly RolloutRow[
   const named = followsUndo(state)
     ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'as before' } : row))
     : all;
-  // An unhealthy router is listed with the lost ones, even if it has applied the change.
+  // An unhealthy router is listed with the lost ones, even if it has applied the change. One that still waits for the
+  // change says nothing about it.
   const byState = Map.groupBy(named, (row) =>
-    row.health?.healthy === false && row.state !== 'rejected' ? 'lost' : row.state,
+    row.health?.healthy === false && row.state !== 'rejected' && row.state !== 'waiting' ? 'lost' : row.state,
   );
   const rows = order.flatMap((each) => byState.get(each) ?? []);
   // After its undo, a router looks like any other, but it is the one that the operator wants to see.

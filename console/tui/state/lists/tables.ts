@@ -101,6 +101,10 @@ const routerStateColumns: readonly Column<RouterView, State>[] = pickColumns(rou
 
 /** The router's own screen shows the whole reason. */
 const healthColumn: Column<RouterView, State> = { ...routerColumns.health, width: 12, widthMax: 40 };
+/** In half of the overview, the health matters more than the state of the router's model. */
+const besideHealth = routerStateColumns.flatMap((column) =>
+  column.key === 'version' ? [] : column.key === 'sync' ? { ...column, dropOrder: 2 } : column,
+);
 
 const routers: Table<LabelledRouter> = {
   rows: routerRows,
@@ -109,7 +113,7 @@ const routers: Table<LabelledRouter> = {
     `${nameOf(row)} ${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: ({ routers: { views } }) =>
     views.some(reportsHealth)
-      ? [routerNameColumn, ...routerStateColumns.filter(({ key }) => key !== 'version'), healthColumn]
+      ? [routerNameColumn, ...besideHealth, healthColumn]
       : [routerNameColumn, ...routerStateColumns],
   empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };

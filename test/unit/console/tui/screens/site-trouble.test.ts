@@ -55,3 +55,23 @@ test('a router that rejects a change ranks above a single voter', (t) => {
     ['change-rejected', 'single-voter'],
   );
 });
+
+test('a running rollout does not put an ill router of a later stage before its canary', (t) => {
+  const state = watchingStages(healthyState());
+  const waiting = rolloutRows(state).at(-1) ?? t.fail();
+  t.is(waiting.state, 'waiting');
+  const [ill = t.fail()] = withFirst(state, { health: { healthy: false } }).routers.views;
+  const views = [...state.routers.views, { ...ill, id: waiting.id }];
+  t.like(rolloutRows({ ...state, routers: { ...state.routers, views } }).at(-1), {
+    id: waiting.id,
+    health: { healthy: false },
+  });
+});
+
+test('the overview of a large fleet shows the health of its routers whole, also beside the events', (t) => {
+  const ill = withFirst(healthyState(), { health: { healthy: false } });
+  const [view = t.fail()] = ill.routers.views;
+  const views = Array.from({ length: 100 }, (_, at) => ({ ...view, id: `shop-${at}` }));
+  const state = { ...ill, routers: { ...ill.routers, views }, size: { columns: 120, rows: 40 } };
+  t.regex(frameOf(state), /Routers .* Events .*\n.*\n +shop-0 .*✖ unhealthy/);
+});
