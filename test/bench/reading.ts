@@ -60,7 +60,11 @@ const questions: { readonly [Verb in ApiVerb]?: readonly ApiParams<Verb>[] } = {
     { kind: 'router', limit: 1_000 },
   ],
   'model.changes': [{ after: null }],
-  'model.history': [{ limit: 500 }],
+  'model.history': [
+    { limit: 500 },
+    { limit: 500, named: true },
+    { kind: 'router', ref: 's1', withConfigs: true, named: true },
+  ],
   'model.plan-undo': [{ change: 'none' }],
   'operation.plan': [{ workflow: 'remove', node: 'n1' }],
 };

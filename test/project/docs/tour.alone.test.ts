@@ -20,46 +20,30 @@ function tourLines(): readonly string[] {
   return [...tour.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].flatMap(([, block = '']) => block.trimEnd().split('\n'));
 }
 
-/** The reader's further input after a line (a confirmation, an interrupt), and the expected output. */
+/** The expected output of a line. */
 interface Expectation {
   readonly line: RegExp;
+  /** The line before it, if the tour has the same line twice. */
+  readonly after?: RegExp;
   readonly see: RegExp;
   /** The expected exit code; 0 by default. */
   readonly status?: number;
-  readonly confirm?: string;
-  readonly interrupt?: RegExp;
   /** The line only displays a state that takes a while to reach, so it is repeated if it runs too early. */
   readonly mayBeEarly?: true;
 }
 
 const expectations: readonly Expectation[] = [
   { line: /demo -- --keep/, see: /The demo is running in .*quorate\/demo/ },
-  { line: /^quorate status$/, see: /3 of 3 voters|2 of 3 voters/, mayBeEarly: true },
-  { line: /^quorate members$/, see: /ctrl\d .*leader/, mayBeEarly: true },
-  { line: /^sleep 3; quorate members$/, see: /Blank, may join: ctrl4/, mayBeEarly: true },
-  { line: /^quorate routers$/, see: /5 routers, 5 online, 5 in sync/, mayBeEarly: true },
   { line: /^quorate diff/, see: /~ config web-proxy: data\.listen 8080 -> 8443 +\(concerns 5 routers\)/, status: 1 },
   {
     line: /^quorate apply/,
     see: /stage 2 of 3[\s\S]*router3.*port 8443 is in use[\s\S]*stopped and undone; 2 routers never had the change/,
     status: 1,
   },
-  {
-    line: /model update config/,
-    see: /router1 went back .*health check failed[\s\S]*stopped and undone; 4 routers never had the change/,
-    status: 1,
-  },
-  { line: /model create/, see: /service web created/ },
-  { line: /model get/, see: /kind: service/ },
-  { line: /model update service/, see: /service web updated/ },
-  { line: /--watch/, see: /Healthy: 3 of 3/, interrupt: /Healthy: 3 of 3/ },
-  { line: /members join/, see: /ctrl4 is a voter in cluster demo/, confirm: 'join ctrl4' },
-  { line: /--dry-run/, see: /Nothing was changed/, mayBeEarly: true },
-  { line: /members remove ctrl2$/, see: /ctrl2 is removed in cluster demo/, confirm: 'ctrl2' },
-  { line: /snapshot create/, see: /tour\.snapshot/ },
-  { line: /snapshot inspect/, see: /complete and undamaged[\s\S]*position +r\d+@1[\s\S]*voters +ctrl1, ctrl3, ctrl4/ },
-  { line: /--filter router1/, see: /router1 +online/, mayBeEarly: true },
-  { line: /endpoints\.json/, see: /"controllers"/ },
+  { line: /model create router/, see: /router shop created/ },
+  { line: /routers inspect/, after: /&$/, see: /proxy\.v1 .*applied .*healthy/, mayBeEarly: true },
+  { line: /routers inspect/, see: /drifted[\s\S]*- +"port": 4290\n *\+ +"port": 4291/, mayBeEarly: true },
+  { line: /routers retry/, see: /applied by shop; the drift is gone/ },
   { line: /demo -- --stop/, see: /is stopped \(\d+ processes\)/ },
 ];
 
@@ -82,7 +66,7 @@ runTour("the README's example gives the output that it shows", async (t) => {
   const file = path.join(temporaryDirectory('readme'), 'web-proxy.yaml');
   writeFileSync(file, text);
   const lines = tourLines()
-    .filter((line) => !line.startsWith('quorate diff'))
+    .filter((line) => !line.startsWith('quorate diff') && !line.includes('shop'))
     .map((line) => (line.startsWith('quorate apply') ? command.replace('web-proxy.yaml', file) : line));
   t.true(readme.includes(lines.slice(0, 3).join('\n')), 'the README has the commands that prepare it');
   const see = new RegExp(output.replaceAll(/[().+]/g, '\\$&').replaceAll(/…|\n */g, '[^]*'));
@@ -119,13 +103,13 @@ async function typeTour(t: ExecutionContext, lines: readonly string[], known = e
   await terminal.sendKeys('Enter');
   await terminal.waitForText(/\(2:0\) tour>/);
   let number = 2;
-  for (const line of lines) {
-    const expected = known.find((each) => each.line.test(line));
-    let { status, shown } = await typeLine(terminal, line, number, expected);
+  for (const [at, line] of lines.entries()) {
+    const expected = known.find((each) => each.line.test(line) && (each.after?.test(lines[at - 1] ?? '') ?? true));
+    let { status, shown } = await typeLine(terminal, line, number);
     const deadline = performance.now() + repeatMaxMs;
     while (isWorthRepeating(expected, status, shown) && performance.now() < deadline) {
       number += 1;
-      ({ status, shown } = await typeLine(terminal, line, number, expected));
+      ({ status, shown } = await typeLine(terminal, line, number));
     }
     t.is(status, expected?.status ?? 0, `${line}\n${shown}`);
     if (expected !== undefined) t.regex(shown, expected.see, line);
@@ -137,15 +121,11 @@ async function typeTour(t: ExecutionContext, lines: readonly string[], known = e
   }
 }
 
-/**
- * Types a line, confirms or interrupts it as the reader would, and waits for the next prompt, which shows the exit
- * code.
- */
+/** Types a line, and waits for the next prompt, which shows the exit code. */
 async function typeLine(
   terminal: Terminal,
   line: string,
   number: number,
-  expected: Expectation | undefined,
 ): Promise<{ readonly status: number; readonly shown: string }> {
   const from = (await terminal.capture()).length;
   const since = async (wanted: RegExp): Promise<string> => {
@@ -163,21 +143,8 @@ async function typeLine(
   await terminal.type(line);
   await terminal.sendKeys('Enter');
   const prompt = new RegExp(`\\(${number + 1}:(\\d+)\\) tour>`);
-  // If its checks fail, a command ends without asking for confirmation.
-  if (expected?.confirm !== undefined && !prompt.test(await since(new RegExp(`Type .* to |${prompt.source}`)))) {
-    await terminal.type(expected.confirm);
-    await terminal.sendKeys('Enter');
-  }
-  let seen = '';
-  if (expected?.interrupt !== undefined) {
-    seen = await since(expected.interrupt);
-    await terminal.sendKeys('C-c');
-  }
-
-  const shown = seen + (await since(prompt));
-  const status = Number(prompt.exec(shown)?.[1]);
-  const isInterrupted = expected?.interrupt !== undefined && status === 130;
-  return { status: isInterrupted ? 0 : status, shown };
+  const shown = await since(prompt);
+  return { status: Number(prompt.exec(shown)?.[1]), shown };
 }
 
 /** The pids of the demo. They are needed because a demo with `--keep` would outlive a killed test. */
