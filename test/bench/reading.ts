@@ -30,15 +30,18 @@ const { api } = cluster;
 const create = (kind: string, id: string, spec: Record<string, unknown>) =>
   api.request('model.create', { kind, id, name: id, spec }, { timeoutMs });
 
-await create('configType', 'acl.v1', { schema: {} });
-for (let site = 0; site < Number(given.sites); site += 1) {
-  const rules = Array.from({ length: Number(given.rules) }, (_, at) => ({
+const dataOf = (site: number) => ({
+  rules: Array.from({ length: Number(given.rules) }, (_, at) => ({
     from: `10.${site % 256}.${at % 256}.0/24`,
     port: 1_000 + at,
     proto: 'tcp',
     action: 'allow',
-  }));
-  await create('config', `s${site}`, { type: 'acl.v1', data: { rules } });
+  })),
+});
+
+await create('configType', 'acl.v1', { schema: {} });
+for (let site = 0; site < Number(given.sites); site += 1) {
+  await create('config', `s${site}`, { type: 'acl.v1', data: dataOf(site) });
   await create('router', `s${site}`, { configs: [`s${site}`] });
 }
 const file = path.join(temporaryDirectory('reading'), 'sites.snapshot');
@@ -69,7 +72,8 @@ const questions: { readonly [Verb in ApiVerb]?: readonly ApiParams<Verb>[] } = {
   'operation.plan': [{ workflow: 'remove', node: 'n1' }],
 };
 const node = await cluster.leader();
-for (const [verb, { changes, to }] of Object.entries(apiVerbs) as [ApiVerb, (typeof apiVerbs)[ApiVerb]][]) {
+async function measure(verb: ApiVerb): Promise<void> {
+  const { changes, to } = apiVerbs[verb];
   for (const params of changes ? [] : (questions[verb] ?? [{}])) {
     const asked = api.request(verb, params as never, { timeoutMs, ...(to === 'node' && { node }) }).then(
       () => '',
@@ -79,4 +83,14 @@ for (const [verb, { changes, to }] of Object.entries(apiVerbs) as [ApiVerb, (typ
     console.log(`${String(longest).padStart(5)} ms  ${verb} ${JSON.stringify(params)}${await asked}`);
   }
 }
+for (const verb of Object.keys(apiVerbs) as ApiVerb[]) await measure(verb);
+
+// A restore leaves no history.
+console.log('After a change of every config, and 50 of one:');
+const changed = [...Array(Number(given.sites)).keys(), ...Array(50).fill(1)];
+for (const [at, site] of changed.entries()) {
+  const patch = { spec: { data: dataOf(site + at + 1) } };
+  await api.request('model.update', { kind: 'config', id: `s${site}`, patch }, { timeoutMs });
+}
+await measure('model.history');
 await cluster.end();

@@ -129,10 +129,15 @@ export class ConfigHistory {
     if (timeline.id !== this.#timeline || this.#through < start || this.#rows > 2 * journalIndexesMax)
       this.#reset(timeline.id, start);
     const rows = model.journalAfter(this.#through, stepRowsMax, stepBytesMax);
-    for (const row of rows) if (row.type !== 'refused') this.#add(row);
-    this.#through = rows.at(-1)?.index ?? index;
-    this.#rows += rows.length;
+    for (const row of rows) {
+      if (row.type !== 'refused') this.#add(row);
+      this.#through = row.index;
+      this.#rows += 1;
+      // A trimmed row is small, but its config is read from the model, and may be large.
+      if (!this.#budget.hasRoom) break;
+    }
     if (rows.length > 0) return false;
+    this.#through = index;
     this.rollouts = unfinishedRollouts(model).map(({ id }) => id);
     return true;
   }
