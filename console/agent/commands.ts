@@ -11,6 +11,7 @@ import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { proxyPasswordsIn } from '../../messaging/nats/proxy/variables.js';
 import { isKeyInDer } from '../../messaging/util/key-forms.js';
+import { withoutSecrets } from '../../messaging/util/log-line.js';
 import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { CommandName } from '../../messaging/wire/schemas/inspection.js';
@@ -89,7 +90,7 @@ export class CommandError extends StepError {
 export class RuleCommands {
   /** The files that the rule names. */
   readonly paths: readonly string[];
-  readonly log = new CommandLog((said) => withoutPrivateText(said, this.#knownTexts(said)));
+  readonly log = new CommandLog((said) => withoutSecrets(withoutPrivateText(said, this.#knownTexts(said))));
   hasReloaded = false;
   readonly #folderOwner: Owner;
   readonly #rule: ApplyRule;

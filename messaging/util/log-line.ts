@@ -91,6 +91,6 @@ function hideSecrets(key: string, value: unknown): unknown {
   return secretEnding.test(key) ? hidden : withoutSecrets(value);
 }
 
-function withoutSecrets(text: string): string {
+export function withoutSecrets(text: string): string {
   return secrets.reduce((rest, [pattern, instead]) => rest.replace(pattern, instead), withoutKeys(text, hidden));
 }

@@ -1,11 +1,11 @@
 /**
- * Finds the values of settings whose names end in password, secret or token. Only a value of one word is found, so that no
+ * Finds the values of settings whose names end in password, secret, token, API key or access key. Only a value of one word is found, so that no
  * directive can hide from a reviewer. Pure.
  */
 import { groupsOf, type Range } from './key-forms.js';
 
 /** The endings of such names, as the source of a regular expression. */
-export const secretEnding = '(?:password|secret|token)';
+export const secretEnding = '(?:password|secret|token|(?:api|access)[-_]?key)';
 
 const isNoSecret = (value: string): boolean => /^(?:true|false|yes|no|on|off|0|1|null|none|[\W_]{0,2})$/i.test(value);
 
@@ -72,11 +72,16 @@ const patterns: readonly RegExp[] = [
   pattern(String.raw`${name}${assigned}(?:"""|''')\s{0,2}([^\s"']${valueMax})\s{0,2}(?:"""|''')`),
   pattern(String.raw`-[\w-]{0,64}?${name}(?:,\s{0,64}|\s{1,64}- )\\{0,4}["']?(?!-)([^\s"'\\,\]]${valueMax})`),
   pattern(String.raw`(?:password|secret)[ \t]+\d[ \t]+(\S${valueMax})${lineEnd}`),
+  // An HTTP header, and the login of HAProxy's statistics
+  pattern(String.raw`Authorization[:"' \t\\]{1,8}(?:Bearer|Basic)(?:[ \t]|\\ )([\w.~+/=-]${valueMax})`),
+  pattern(String.raw`stats[ \t]+auth[ \t]+[^\s:]{1,64}:(\S${valueMax})${lineEnd}`),
 ];
+
+const mayHaveSecret = new RegExp(`${secretEnding}|auth|://`, 'i');
 
 /** The ranges may overlap. */
 export function secretRangesIn(text: string): readonly Range[] {
-  if (!/password|secret|token|:\/\//i.test(text)) return [];
+  if (!mayHaveSecret.test(text)) return [];
   return patterns
     .flatMap((each) => groupsOf(text, each))
     .filter(

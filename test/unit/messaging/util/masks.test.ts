@@ -138,6 +138,10 @@ const settings = [
   'ARGS="--token § --verbose"',
   'TOKEN ?= §',
   'db_password: str = "§"',
+  'AWS_SECRET_ACCESS_KEY=§',
+  'api_key = §',
+  'proxy_set_header X-Api-Key §;',
+  '  stats auth admin:§',
 ];
 
 test('of a drawn setting, only the value is hidden, and a new value shows as a change', async (t) => {
@@ -158,6 +162,17 @@ test('of a drawn setting, only the value is hidden, and a new value shows as a c
     },
   );
   await fc.assert(texts, drawn(1_000));
+});
+
+test('the credential of an HTTP header is hidden, and a variable in its place is not', (t) => {
+  for (const line of [
+    'proxy_set_header Authorization "Bearer §";',
+    'Authorization: Basic §',
+    'set-header Authorization Basic\\ §',
+  ])
+    t.is(withMasks(line.replace('§', 'YWRtaW46eA==')), line.replace('§', '[secret 1]'));
+  const variable = 'proxy_set_header Authorization "Bearer $upstream";';
+  t.is(withMasks(variable), variable);
 });
 
 test('a password in a URL may have an @ or a slash', (t) => {
