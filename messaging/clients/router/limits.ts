@@ -102,6 +102,8 @@ export const routerLimits = {
   slowReloadPauseMaxMs: 30 * 60_000,
   /** A health check that is this late is reported as held up. */
   heldUpAfterMs: 1_000,
+  /** So is the check of a healthy program that has not ended after this time. */
+  slowCheckMs: 5_000,
   /** After going back, an agent gives its program this long to recover before it tries the same data again. */
   recoveryWaitMs: 60_000,
   /** An agent remembers this many contents that have failed on a healthy program. */

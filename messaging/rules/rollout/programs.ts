@@ -5,9 +5,11 @@
  */
 
 import { memoized } from '../../util/memoize.js';
+import { plural } from '../../util/words.js';
 import { rulesType } from '../../wire/kinds/config.js';
 import {
   type Applied,
+  driftReportedMax,
   type Program,
   type Rejection,
   type RouterHealth,
@@ -25,7 +27,7 @@ export interface ProgramReport {
   /** True if it has no config, in a router with several programs. It may then be switched off. */
   readonly isIdle: boolean;
   readonly rejected: readonly Rejection[];
-  /** True if its check is overdue, because other work holds it up. */
+  /** True if its check is overdue, because other work holds it up, or because it does not end. */
   readonly isHeldUp: boolean;
   /** True if somebody else has changed or deleted one of its files. */
   readonly hasDrifted: boolean;
@@ -55,6 +57,25 @@ type RouterFields =
   | 'changedByRules'
   | 'chargedToRules';
 
+/** The files that somebody else has changed or deleted. */
+export interface Drift {
+  /** The first of them. */
+  readonly files: readonly string[];
+  /** Undefined if the router does not say it. */
+  readonly count?: number | undefined;
+  /** The folders into which the agent copies edited files. */
+  readonly keptIn?: readonly string[] | undefined;
+}
+
+export function driftText({ files, count }: Drift): string {
+  if (count === undefined) return `${files.join(', ')}${files.length < driftReportedMax ? '' : ' and perhaps more'}`;
+  return `${files.join(', ')}${count > files.length ? ` and ${plural(count - files.length, 'more file')}` : ''}`;
+}
+
+/** Whether the router has run the rejected data before. An agent of 0.12.0 says so only in its reason. */
+export const hasRunBefore = ({ ranBefore, reason }: Rejection): boolean =>
+  ranBefore ?? reason.includes('rendered again on the router: ');
+
 /** A report as all other code reads it. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
   readonly programs: readonly ProgramReport[];
@@ -62,8 +83,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
   readonly namesPrograms: boolean;
   /** An agent does nothing with configs of other types. Any other program may read them with `config()`. */
   readonly isAgent: boolean;
-  /** The files that somebody else has changed or deleted, and the folders into which the agent copies edited files. */
-  readonly drift: { readonly files: readonly string[]; readonly keptIn: readonly string[] | undefined } | undefined;
+  readonly drift: Drift | undefined;
   /** For {@link wireFormOf}. */
   readonly received: object;
 }
@@ -86,7 +106,7 @@ export function readReport(applied: Applied): AppliedReport {
     programs: programsIn(applied),
     namesPrograms: applied.programs !== undefined,
     isAgent: applied.ignoresOtherTypes === true,
-    drift: drift?.length ? { files: drift, keptIn: applied.editsKeptIn } : undefined,
+    drift: drift?.length ? { files: drift, count: applied.driftCount, keptIn: applied.editsKeptIn } : undefined,
     received: applied,
   };
 }

@@ -40,6 +40,8 @@ export const rejectionSchema = z.object({
   final: z.boolean().optional(),
   /** Present if the router has not applied the versions before this one either: the first of those. */
   sinceVersion: z.int().min(1).optional(),
+  /** True if the router has run this version before, so that the cause lies on the router, such as in a template. */
+  ranBefore: z.boolean().optional(),
   /** Number of failed attempts to apply this version. A router that reports it also understands `retry` messages. */
   attempts: z.int().min(1).optional(),
   /**
@@ -139,7 +141,7 @@ export const appliedSchema = z.object({
   idle: z.array(programSchema).max(configTypesReportedMax).optional(),
   /** Of a program with several rules or handlers: those that `health` includes. */
   programs: z.array(programSchema).max(configTypesReportedMax).optional(),
-  /** The types whose health check is overdue, because other work holds it up. */
+  /** The types whose health check is overdue, because other work holds it up, or because it does not end. */
   heldUp: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
@@ -158,6 +160,8 @@ export const appliedSchema = z.object({
   runs: z.record(entityIdSchema, z.string().max(16)).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
+  /** With `drift`: the number of such files, including those that it does not list. */
+  driftCount: z.int().min(1).optional(),
   /** With `drift`: the config types of the rules that have those files. */
   driftTypes: z.array(z.string().max(reasonCharactersMax)).max(configTypesReportedMax).optional(),
   /** With `drift`: the folders into which the agent copies edited files before it replaces them. */

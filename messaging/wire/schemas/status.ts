@@ -272,9 +272,12 @@ export const nodeStatusSchema = z.object({
       .optional(),
     /** The routers that miss their windows, or cannot keep them: their number, and the first three with the cause. */
     offWindow: unhealthyRoutersSchema.optional(),
-    /** The routers with files that were changed or deleted by hand: their number, and the first three with the files. */
+    /** The routers with files that were changed or deleted by hand: their number, and the first three with their first files and the `count` of those. */
     drifted: z
-      .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), files: z.array(z.string()) })) })
+      .object({
+        count: z.int(),
+        routers: z.array(z.object({ router: z.string(), files: z.array(z.string()), count: z.int().optional() })),
+      })
       .optional(),
   }),
   /** The oldest unfinished rollout, and all of them. Only the leader reports them. */

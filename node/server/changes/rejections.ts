@@ -3,6 +3,7 @@
  * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
  */
 
+import { hasRunBefore } from '../../../messaging/rules/rollout/programs.js';
 import { isRevertId } from '../../../messaging/wire/identifiers.js';
 import { nextOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
@@ -110,9 +111,10 @@ function isCause(
   // A change of a config's tags brings the same data to the routers again, so undoing it would not help.
   if (entity.kind === 'config' && type === 'updated' && replaced?.spec === undefined) return false;
   const written = positionOfRow(requireMeta(model), row.index);
-  // An undo would not help a router that has not applied the previous version either.
+  // An undo would not help a router that has not applied the previous version either, nor one that has run this version.
   const current = group.filter(
-    ({ rejection }) => rejection.version === entity.version && rejection.sinceVersion === undefined,
+    ({ rejection }) =>
+      rejection.version === entity.version && rejection.sinceVersion === undefined && !hasRunBefore(rejection),
   );
   if (current.some(({ rejection: { position } }) => position !== undefined && isSamePosition(position, written)))
     return true;

@@ -103,7 +103,9 @@ export class RouterReports {
     const notServing = all
       .map(({ id, applied }) => ({ router: id, types: [...unservedTypesOf(applied)] }))
       .filter(({ types }) => types.length > 0);
-    const drifted = all.flatMap(({ id, applied: { drift } }) => (drift ? { router: id, files: [...drift.files] } : []));
+    const drifted = all.flatMap(({ id, applied: { drift } }) =>
+      drift ? { router: id, files: [...drift.files], count: drift.count } : [],
+    );
     const stalled = this.#options.presence.views.stalled();
     const duplicated = this.#options.presence.duplicates.duplicated(this.#options.now());
     const offWindow = this.#windows.troubles(this.#options.presence.views, this.#options.model, this.#options.now());

@@ -140,16 +140,19 @@ export class ConfigGuard {
 
   /** Whether the reported health is older than its interval allows. If so, the end of that is reported too. */
   reportsHeldUpCheck(): boolean {
-    const { phase } = this.#state;
-    this.#hasReportedHeldUp = this.#isCatchingUp || (phase.name !== 'checking' && this.#isCheckOverdue());
+    const isLate =
+      this.#state.phase.name === 'checking'
+        ? this.health?.healthy === true && this.#isCheckOverdue(limits.slowCheckMs)
+        : this.#isCheckOverdue();
+    this.#hasReportedHeldUp = this.#isCatchingUp || isLate;
     return this.#hasReportedHeldUp;
   }
 
-  #isCheckOverdue(): boolean {
+  #isCheckOverdue(byMs: number = limits.heldUpAfterMs): boolean {
     const { running, phase, checkAtMs } = this.#state;
     const { calls, clock } = this.#options;
     const isChecked = calls.hasHealthCheck && !this.isIdle && (running !== null || phase.name !== 'idle');
-    return isChecked && clock.now() > checkAtMs + limits.heldUpAfterMs;
+    return isChecked && clock.now() > checkAtMs + byMs;
   }
 
   /** Sets the data that the model asks for. */

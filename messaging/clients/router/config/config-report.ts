@@ -42,7 +42,7 @@ export function reportOn(
   if (merged === undefined) return undefined;
   const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
   const drifted = all.map(([, each]) => each).filter(({ guard }) => guard?.drift.length);
-  const drift = shortened(drifted.flatMap(({ guard }) => guard?.drift ?? []));
+  const drift = drifted.flatMap(({ guard }) => guard?.drift ?? []);
   const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
   const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
   const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
@@ -88,7 +88,8 @@ export function reportOn(
     ...(unchanged.length > 0 && { unchanged }),
     ...(runs.length > 0 && { runs: Object.fromEntries(runs) }),
     ...(drift.length > 0 && {
-      drift,
+      drift: shortened(drift),
+      driftCount: drift.length,
       driftTypes: all.flatMap(([types, each]) => (drifted.includes(each) ? types : [])),
     }),
     ...(editsKeptIn.length > 0 && { editsKeptIn }),

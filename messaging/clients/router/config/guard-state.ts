@@ -9,7 +9,7 @@ import { blame, type Evidence } from './blame.js';
 import type { ApplyReason, CallFailure, HandlerTraits } from './config-handler.js';
 import { type ConfigRecord, type Content, contentOf, type Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
-import { hasSameData } from './variants.js';
+import { hasSameData, isVariant } from './variants.js';
 
 export const noConfig = contentOf(null);
 
@@ -309,11 +309,12 @@ export function withoutFailures(state: GuardState, only?: string): GuardState {
   return { ...withRecord(state, { failures }), rejected: new Map([...state.rejected].filter(([key]) => stays(key))) };
 }
 
-export function outcomeOf({ cause, reason, step, final }: Failure, wentBack: boolean): Outcome {
+export function outcomeOf({ key, cause, reason, step, final }: Failure, wentBack: boolean): Outcome {
   return {
     reason,
     ...(step && { step }),
     ...(wentBack && cause !== 'threw' && { reverted: true }),
     ...(final && { final }),
+    ...(isVariant({ key }) && { ranBefore: true }),
   };
 }

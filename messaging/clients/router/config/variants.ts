@@ -21,7 +21,7 @@ export function variantOf({ key, data }: Content, fingerprint: string): Content 
   return { key: `${dataKeyOf(key)}#${fingerprint}`, data };
 }
 
-export function isVariant({ key }: Content): boolean {
+export function isVariant({ key }: Pick<Content, 'key'>): boolean {
   return key.includes('#');
 }
 
