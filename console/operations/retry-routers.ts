@@ -2,7 +2,7 @@
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { judgeCommand } from '../../messaging/rules/rollout/command-verdict.js';
-import { reportOf } from '../../messaging/rules/rollout/programs.js';
+import { driftText, reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
   applyStateOf,
   healthReasonOf,
@@ -13,6 +13,7 @@ import {
   needsRetry,
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { exactDuration, plural } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
@@ -162,15 +163,23 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
       if (report?.retries === before?.retries) outcome.reloading.push(router);
       outcome.unrepaired.push({ router, reason: healthReasonOf(report ?? before) });
     }
+    // The drift of one program may be gone while the agent still reloads the others.
+    else if (isUnhealthyAgent(report) && before?.retries !== undefined && report?.retries === before.retries) {
+      outcome.reloading.push(router);
+      outcome.unrepaired.push({ router, reason: healthReasonOf(report) });
+    }
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
       outcome.pending.push(router);
-      if (report?.drift) outcome.drifted.push({ router, reason: report.drift.files.join(', ') });
+      if (report?.drift) outcome.drifted.push({ router, reason: driftText(report.drift) });
     }
   }
   return outcome;
 }
+
+const inspecting = ([first]: readonly { readonly router: string }[]): string =>
+  `\`quorate routers inspect ${shellOperands(first?.router ?? 'ID')}\``;
 
 function refuseFailure(outcome: Outcome, timeoutMs: number): void {
   const { applied, rejected, pending, drifted, reloading, unrepaired } = outcome;
@@ -189,7 +198,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       clean(
         `${plural(rejected.length, 'router')} rejected the change again (${reasonsText(rejected, rejected.length)})`,
       ),
-      { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
+      { remedy: `Remove the cause, or correct the change. See ${inspecting(rejected)}.`, details },
     );
   if (hasFailed && drifted.length > 0)
     throw new QuorateError(
@@ -197,7 +206,10 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       clean(
         `${plural(drifted.length, 'router')} still reported drift after ${exactDuration(timeoutMs)} (${reasonsText(drifted, drifted.length)})`,
       ),
-      { remedy: "Read the agent's log, and check that no other program writes these files.", details },
+      {
+        remedy: `Check that no other program writes these files. See the agent's log with ${inspecting(drifted)}.`,
+        details,
+      },
     );
   if (hasFailed)
     throw new QuorateError(
@@ -215,8 +227,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
     isLate ? 'timeout' : 'operation-failed',
     clean(`${cause}; still unhealthy: ${reasonsText(unrepaired, unrepaired.length)}`),
     {
-      remedy:
-        "A program that starts slowly may still recover: see `quorate routers`. Otherwise, read the program's log on the router.",
+      remedy: `A program that starts slowly may still recover. See the output of its commands with ${inspecting(unrepaired)}.`,
       details: { ...details, unhealthy: unrepaired },
     },
   );

@@ -12,6 +12,7 @@ import {
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 import { type Cell, stateCell } from './columns/column.js';
+import { isOverdue } from './columns/routers.js';
 import { formatAge, formatBytes, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { runningChange, runningName, runningState } from './running-configs.js';
 import type { Tone } from './tones.js';
@@ -68,6 +69,12 @@ function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
     facts.push({ name: 'Waits', value: `for its window, until ${openingText(program.waiting.until)}` });
   if (illness !== undefined)
     facts.push({ name: 'Health', value: `failing${since}: ${illness}`, tone: program.isIdle ? 'dim' : 'bad' });
+  else if (isOverdue(program))
+    facts.push({
+      name: 'Health',
+      value: 'unknown: a command on the site is slow, and this report may be out of date',
+      tone: 'warn',
+    });
   else if (since !== '') facts.push({ name: 'Health', value: `passing${since}` });
   return {
     name: types.includes(rulesType) ? 'its rules' : (inspected?.rule ?? types.join(', ')),
@@ -78,7 +85,8 @@ function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
       value: `${kind} ${id}: ${reason}`,
       tone: 'bad',
     })),
-    reason: own(rejected[0]?.reason) || illness || filesText(inspected),
+    // A report has one rejection of the router itself, which may be that of another program.
+    reason: own(rejected.find(({ kind }) => kind !== 'router' || !illness)?.reason) || illness || filesText(inspected),
     facts: inspected
       ? [...facts, ...inspected.commands.map((run) => commandFact(run, site.at)), ...fileFacts(inspected, site.at)]
       : facts,
@@ -103,10 +111,14 @@ function verdictOf(program: ProgramReport, configs: readonly RunningConfig[]): C
 }
 
 /** A program without a config may be switched off. */
-function healthOf({ health, check, isIdle }: ProgramReport): Cell {
+function healthOf(program: ProgramReport): Cell {
+  const { health, check, isIdle, rejected } = program;
+  if (isOverdue(program)) return stateCell('info', 'overdue');
   if (health === undefined) return stateCell('info', check === 'absent' ? 'no check' : 'unknown', 'dim');
   if (health.healthy) return stateCell('ok', 'healthy');
-  return isIdle ? stateCell('info', 'down', 'dim') : stateCell('bad', 'unhealthy');
+  if (!isIdle) return stateCell('bad', 'unhealthy');
+  // A program that could not reload without its config may still run with it.
+  return stateCell('info', rejected.length > 0 ? 'unknown' : 'down', 'dim');
 }
 
 function commandFact({ command, beganAgoMs, tookMs, exitCode, ending, output }: CommandRun, at: number): Fact {
@@ -156,9 +168,12 @@ export function logFacts({ inspection, at }: Site): readonly Fact[] {
 }
 
 /** Says why only the last report is shown. */
-export function unansweredText(unanswered: Unanswered, { version, lastContactMs, applied }: RouterView): string {
+export function unansweredText(
+  unanswered: Unanswered,
+  { version, lastContactMs, applied, refused }: RouterView,
+): string {
   const cause = {
-    offline: 'The router is offline',
+    offline: refused ? `The router is refused, because ${refused.message}` : 'The router is offline',
     older: `Its agent has the version ${version}, and cannot be asked before 0.13.0`,
     'no-agent': 'The router is no agent with rules, so it cannot be asked',
     timeout: `The agent has not answered within ${formatDuration(inspectionTimes.timeoutMs)}`,

@@ -3,6 +3,7 @@
 import { worstFirst } from '../../messaging/rules/health/judge/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/rules/health/judge/members.js';
 import type { Reason } from '../../messaging/rules/health/word/reasons.js';
+import { driftText } from '../../messaging/rules/rollout/programs.js';
 import {
   heldRemedy,
   isHeld,
@@ -136,7 +137,7 @@ function notServingReason(
 }
 
 function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>, commands: RouterCommands): Reason {
-  const causes = routers.map(({ router, files }) => ({ router, reason: files.join(', ') }));
+  const causes = routers.map((each) => ({ router: each.router, reason: driftText(each) }));
   return {
     code: 'routers-drifted',
     level: 'warn',
@@ -182,7 +183,10 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
       ? `If the cause is gone, try again with ${retryText(commands, routers, entity.router)}. `
       : '';
   if (undo === undefined)
-    return { ...about, remedy: `${retry}Correct the ${kind}, or remove the cause on the router.` };
+    return {
+      ...about,
+      remedy: `${retry}Correct the ${kind}, or remove the cause on the router. See ${commands.inspect(entity.router)}.`,
+    };
   const operands = undoOperands(entity, undo);
   const reach = `${reachVerbs[undo.effect]} 1 ${kind}`;
   const remedy = `${retry}Correct the ${kind}, or undo the change (${reach}): ${commands.undo(operands)}`;

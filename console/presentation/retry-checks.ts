@@ -1,5 +1,5 @@
 /** Says what a retry would do on one router, or why it would do nothing. Pure. */
-import { reportOf } from '../../messaging/rules/rollout/programs.js';
+import { type Drift, driftText, reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
   heldRemedy,
   isHeld,
@@ -23,15 +23,9 @@ const check = (level: Level, effect: string, reason?: string): RetryCheck => ({
   sentence: reason ? `${effect} Its reason: ${reason}` : effect,
 });
 
-export function editsText({
-  files,
-  keptIn,
-}: {
-  readonly files: readonly string[];
-  readonly keptIn: readonly string[] | undefined;
-}): string {
-  const copy = keptIn ? `it keeps edited contents in ${keptIn.join(', ')}` : 'it reports no copy of them';
-  return `will replace the changes made by hand to ${files.join(', ')}; ${copy}`;
+export function editsText(drift: Drift): string {
+  const copy = drift.keptIn ? `it keeps edited contents in ${drift.keptIn.join(', ')}` : 'it reports no copy of them';
+  return `will replace the changes made by hand to ${driftText(drift)}; ${copy}`;
 }
 
 /** Whether a retry would only apply the changes that wait for the router's window. */
@@ -51,7 +45,9 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     ...rejected.map(({ kind, id, reason }) =>
       check('warn', `It tries ${kind} ${id} again, which may do the same harm.`, reason),
     ),
-    ...(report?.drift ? [check('warn', `It ${editsText(report.drift)}.`)] : []),
+    ...(report?.drift
+      ? [check('warn', `${rejected.length > 0 ? 'If its configs pass, it' : 'It'} ${editsText(report.drift)}.`)]
+      : []),
     ...ill.map(({ types, health }) =>
       check('info', `It reloads ${types.join(', ')}, which is unhealthy.`, health?.reason),
     ),

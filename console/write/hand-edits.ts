@@ -1,5 +1,5 @@
 /** Names the edits by hand that a change will replace. Pure. */
-import { reportOf } from '../../messaging/rules/rollout/programs.js';
+import { driftText, reportOf } from '../../messaging/rules/rollout/programs.js';
 import { touchedTypesIn } from '../../messaging/rules/rollout/router-effects.js';
 import { plural } from '../../messaging/util/words.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
@@ -18,7 +18,7 @@ export function handEditWarnings(
     const edited = programs.flatMap(({ hasDrifted, types }) => (hasDrifted ? types : []));
     if (drift === undefined || !touchedOn(view.id).some((type) => edited.includes(type))) return [];
     const copy = drift.keptIn ? `; the agent keeps edited contents in ${drift.keptIn.join(', ')}` : '';
-    return `the change replaces what was changed by hand on ${view.id}: ${drift.files.join(', ')}${copy}`;
+    return `the change replaces what was changed by hand on ${view.id}: ${driftText(drift)}${copy}`;
   });
   const others = found.length - namedMax;
   if (others <= 0) return found;

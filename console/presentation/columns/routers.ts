@@ -2,7 +2,13 @@
 
 import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/rules/health/judge/members.js';
-import { reportOf, unservedTypesOf, unstartedTypesOf } from '../../../messaging/rules/rollout/programs.js';
+import {
+  driftText,
+  type ProgramReport,
+  reportOf,
+  unservedTypesOf,
+  unstartedTypesOf,
+} from '../../../messaging/rules/rollout/programs.js';
 import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rules/rollout/reports.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
@@ -107,6 +113,9 @@ export function isUnhealthy({ online, applied }: RouterView): boolean {
   return online && applied?.health?.healthy === false;
 }
 
+/** Whether a program that was healthy has not been checked in time. Its health is then unknown. */
+export const isOverdue = ({ isHeldUp, health }: ProgramReport): boolean => isHeldUp && health?.healthy === true;
+
 /** What the router reports about its program, worst first. Nothing is known while the router is offline. */
 export function healthFindings(router: RouterView): readonly Cell[] {
   const applied = reportOf(router);
@@ -116,10 +125,13 @@ export function healthFindings(router: RouterView): readonly Cell[] {
   if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}${since}`));
   const unstarted = router.online ? unstartedTypesOf(applied) : [];
   if (unstarted.length > 0) found.push(stateCell('bad', `runs no config: ${unstarted.join(', ')}`));
-  if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.files.join(', ')}`));
+  if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift && driftText(applied.drift)}`));
   // A rejection and drift have their own text.
   const unproven = applied?.rejectedCount || hasDrifted(router) ? [] : unprovenConfigs(router);
   for (const { type, reason } of unproven) found.push(stateCell('warn', `${type}: ${reason}`));
+  const overdue = router.online ? (applied?.programs.filter(isOverdue) ?? []) : [];
+  if (overdue.length > 0)
+    found.push(stateCell('info', `overdue: the check of ${overdue.map(({ types }) => types[0]).join(', ')}`));
   return found.length === 0 && router.online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
 }
 

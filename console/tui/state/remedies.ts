@@ -18,6 +18,7 @@ const inPalette: readonly (readonly [shell: RegExp, palette: string])[] = [
   [/^status$/u, 'overview'],
   [/^rollout status$/u, 'rollout'],
   [/^routers ((?:retry|inspect) \w[\w-]*)$/u, '$1'],
+  [/^model update router (\w[\w-]*) --set disabled=false$/u, 'enable $1'],
   [/^routers adopt$/u, 'adopt'],
   [/^routers --offline$/u, 'routers offline'],
   [/^snapshot create$/u, 'snapshot'],

@@ -38,6 +38,8 @@ const routersRetrySchema = z.object({
       z.object({
         router: z.string(),
         files: z.array(z.string()),
+        /** The number of these files, of which `files` has the first. Absent if the agent or the leader is too old. */
+        count: z.int().optional(),
         /** The folders with the copies, on the router. Absent if the agent or the leader is too old. */
         keptIn: z.array(z.string()).optional(),
       }),

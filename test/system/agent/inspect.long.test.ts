@@ -134,3 +134,50 @@ test('an edit and the log show no secret, wherever it came from', async (t) => {
   t.regex(edit, /^\+# was \[hidden\]\n\+password = (?!4711)/m);
   t.regex(log, /configType \[hidden\] created/);
 });
+
+test('a password in the output of a command reaches neither a reason nor an inspection', async (t) => {
+  const health = 'test ! -e down || { echo "cannot reach postgres://app:$(echo UrlPass)991@db/shop"; exit 1; }';
+  const site = await startSite(t, { app: { health } });
+  writeFileSync(site.at('shop', 'down'), '');
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.health?.healthy === false);
+  for (const text of [await site.inspect(), (await site.quorate('routers')).stdout]) {
+    t.regex(text, /cannot reach postgres:..\[hidden\]@db/);
+    t.notRegex(text, /UrlPass991/);
+  }
+});
+
+test('while a health check hangs, no program of the site is called healthy', async (t) => {
+  const site = await startSite(t, { app: { health: 'test ! -e hang || sleep 600', timeout: '10m' } });
+  await site.until('the report', async () => /\thealthy/.test((await site.quorate('routers')).stdout));
+  writeFileSync(site.at('shop', 'hang'), '');
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.heldUp?.length === 3);
+  t.regex((await site.quorate('routers')).stdout, /\toverdue: the check of web, app, vpn/);
+  const text = await site.inspect();
+  t.regex(text, /^app .*overdue\n.*\n +Health +unknown/m);
+  t.notRegex(text, /● healthy|passing/);
+  site.agentOf('shop')?.kill('SIGKILL');
+});
+
+test('a retry counts all edits, and no undo is advised for a change that the site has run', async (t) => {
+  const site = await startSite(t, { web: { check: '! test -e broken', checkPaths: 'copies' } });
+  const files = Object.fromEntries([1, 2, 3, 4, 5, 6].map((each) => [`${each}.conf`, 'listen 80\n']));
+  await site.cluster.api.request('model.update', { kind: 'config', id: 'web', patch: { spec: { data: { files } } } });
+  await site.until(
+    'the files',
+    () =>
+      site
+        .agentOf('shop')
+        ?.logs()
+        .match(/and reloaded/g)?.length === 4,
+  );
+  for (const name of Object.keys(files)) writeFileSync(site.etc(`web.d/${name}`), 'by hand\n');
+  writeFileSync(site.at('shop', 'broken'), '');
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.driftCount === 6);
+  const retried = outputText(await site.quorate('routers', 'retry', 'shop'));
+  t.regex(retried, /4\.conf and 2 more files;.*rejected the change again.*routers inspect shop/s);
+  t.like((await site.viewOf('shop'))?.applied?.rejected, [{ id: 'web', ranBefore: true }]);
+  const status = outputText(await site.quorate('status'));
+  t.regex(status, /rejects config web.*routers inspect shop/s);
+  t.regex(status, /and 2 more files/);
+  t.notRegex(status, /undo/);
+});

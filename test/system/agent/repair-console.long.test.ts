@@ -100,6 +100,7 @@ for (const [columns, rows] of [
     await enter(':disable shop');
     await sees(/disabled.*Type "update shop"/s);
     await enter('update shop');
-    await site.until('the refusal', async () => (await site.viewOf('shop'))?.refused);
+    await sees(/is disabled in the model.*Enable it: :enable shop.*Its last report, of/s);
+    t.regex(await site.inspect(), /^The router is refused, because the router shop is disabled/);
   });
 }

@@ -31,7 +31,7 @@ function retryLines({ width, now, keyOf }: Viewport, dialog: RetryOverlay): read
       return [title(waitingSpan('waiting for its report', now - phase.since))];
     case 'failed':
       return [
-        title('has not helped', 'bad'),
+        title('some trouble remains', 'bad'),
         ...errorLines(phase.error, width),
         keyLine(keyOf('again'), 'check again'),
       ];

@@ -34,6 +34,7 @@ import { textLines, yamlLines } from '../../../presentation/yaml.js';
 import { commandHint } from '../../key-bindings.js';
 import { type SnapshotRow, snapshotRows } from '../../state/data/snapshots.js';
 import { findProcess } from '../../state/processes.js';
+import { withConsoleRemedy } from '../../state/remedies.js';
 import type { EntityData, Facts, RouterData, RunningData, SiteData, SnapshotData } from '../../state/state.js';
 import { unheardText } from '../../state/unknown.js';
 import { headingSpans } from '../components/heading.js';
@@ -96,7 +97,7 @@ export function routerLines(
   if (view.missing === true) return [heading, ...sentenceLines(glyphs.warn, missing, width, 'warn'), ...id];
   return [
     heading,
-    ...errorLines(view.refused, width),
+    ...errorLines(view.refused && withConsoleRemedy(view.refused, viewport.keyOf('palette'), facts.origin?.aim), width),
     ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
     ...programRows(view, configs, width, inspection),
     ...rejectionLines(viewport, view),

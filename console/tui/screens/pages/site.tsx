@@ -41,7 +41,8 @@ export function programRows(
       width,
     );
   });
-  return rows.length === 0 ? [] : [...rows, []];
+  const age = router.online ? [] : [[dim(`  Its last report, of ${formatAge(router.lastContactMs)} ago:`)]];
+  return rows.length === 0 ? [] : [...age, ...rows, []];
 }
 
 /** @param mayAsk whether the operator is an administrator */

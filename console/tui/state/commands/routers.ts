@@ -38,7 +38,7 @@ export function routerCommand(state: State, verb: string, ref: string): Command 
     );
   const isDisabled = entity?.spec['disabled'] === true;
   if (entity === undefined || verb !== (isDisabled ? 'enable' : 'disable')) return undefined;
-  const title = isDisabled ? `Enable ${name}` : `Disable ${name}: it stops serving`;
+  const title = isDisabled ? `Enable ${name}` : `Disable ${name}: withdraw all its configs`;
   return changing(`${verb} ${id}`, title, 'router', barred, (now) =>
     beginChange(now, entity, { ...entity, spec: { ...entity.spec, disabled: !isDisabled } }),
   );

@@ -1,10 +1,11 @@
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
 import { openingText } from '../../../../messaging/wire/kinds/window.js';
 import type { ReportSummary, RouterHealth } from '../../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { isReturning, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
-import { applyLevels, hasDrifted } from '../../../presentation/columns/routers.js';
+import { applyLevels, hasDrifted, isOverdue, isUnhealthy } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
 import { followsUndo, outcomeShown } from '../data/rollout.js';
 import { routerName } from '../data/router-entities.js';
@@ -39,7 +40,7 @@ export interface RolloutRow {
   readonly id: string;
   readonly state: RolloutState;
   readonly detail: string;
-  /** Undefined if the router is offline or has no health check. */
+  /** Undefined if the router is offline, has no health check, or is late with one. */
   readonly health?: RouterHealth | undefined;
   readonly hasDrifted?: boolean;
 }
@@ -148,7 +149,8 @@ function wasDisabled({ id, refused }: RouterView, { counts, offline }: ReportSum
 
 function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   const { id, applied, position } = view;
-  const health = view.online ? applied?.health : undefined;
+  const isKnown = view.online && (isUnhealthy(view) || !reportOf(view)?.programs.some(isOverdue));
+  const health = isKnown ? applied?.health : undefined;
   const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({
     id,
     state,
