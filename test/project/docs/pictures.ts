@@ -8,8 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createModel, demoDrafts } from '../../../console/demo/model-data.js';
 import type { ApiClient } from '../../../messaging/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
-import { startCluster } from '../../support/cluster.js';
-import { quorateMain } from '../../support/process.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { quorateMain, startQuorate } from '../../support/process.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 import { confirm } from '../../ui/console/operator.js';
@@ -57,6 +57,8 @@ export async function takePictures(): Promise<void> {
 
     await takeScreens(terminal);
 
+    await takeSite(cluster, terminal);
+
     await cluster.startBlank('n4');
     await command(terminal, 'join n4');
     await passedChecks(terminal);
@@ -91,6 +93,38 @@ export async function takePictures(): Promise<void> {
     await terminal.kill();
     await cluster.end();
   }
+}
+
+/** An agent with two programs: one is down, and the folder of the other has an edit and a foreign file. */
+async function takeSite({ api, natsUrl, name }: TestCluster, terminal: Terminal): Promise<void> {
+  const cwd = directoryOf('shop');
+  const at = (file: string): string => path.join(cwd, file);
+  const health = 'test -e till.pid || { echo "the till is not running"; exit 1; }';
+  const apply = {
+    till: { file: at('till.conf'), field: 'text', reload: 'touch till.pid', health, probation: '0s' },
+    signs: { folder: at('signs'), field: 'files', reload: 'true', health: 'true', probation: '0s' },
+  };
+  writeFileSync(at('agent.json'), JSON.stringify({ router: { id: 'shop', dataDir: 'data', apply } }));
+  const data = { till: { text: 'currency EUR\n' }, signs: { files: { 'door.txt': 'Open from 9 to 18\n' } } };
+  for (const [id, value] of Object.entries(data)) {
+    await api.request('model.create', { kind: 'configType', id, name: id, spec: { schema: {} } });
+    await api.request('model.create', { kind: 'config', id, name: id, spec: { type: id, data: value } });
+  }
+  const router = { kind: 'router', id: 'shop' };
+  await api.request('model.create', { ...router, name: 'shop', spec: { configs: Object.keys(data) } });
+  const agent = await startQuorate(['router', '--config', 'agent.json', '--nats', natsUrl, '--cluster', name], { cwd });
+  await terminal.type(':inspect shop');
+  await terminal.waitForText('Inspect shop', patienceMs);
+  await terminal.sendKeys('Enter');
+  await terminal.waitForText(/(applied +● healthy.*){4}/su, patienceMs);
+  rmSync(at('till.pid'));
+  writeFileSync(at('signs/door.txt'), 'Open from 9 to 20\n');
+  writeFileSync(at('signs/sale.txt'), 'Half price\n');
+  await terminal.waitForText(/failing since.*Edited/su, patienceMs);
+  await take(terminal, 'site', "An agent's answer: a program that is down, an edit by hand, and a foreign file");
+  await terminal.sendKeys('Escape');
+  await agent.stop();
+  await api.request('model.delete', router);
 }
 
 /** Reruns the checks of the join until they pass. On a busy machine, a latency check may fail briefly. */
