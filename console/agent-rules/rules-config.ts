@@ -6,7 +6,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { configTypesReportedMax } from '../../messaging/wire/schemas/rollout.js';
-import { type ConfigFile, parseConfigFile } from '../model-files/yaml/config-file.js';
+import { type ConfigFile, parseConfigFile } from '../formats/yaml/config-file.js';
 import { fileOfField } from './field.js';
 import { type ApplyRules, typesOf } from './rule.js';
 import { rulesSchema } from './rule-schema.js';

@@ -5,10 +5,10 @@ import { serverListsOf } from '../../messaging/clients/router/connection/servers
 import { endpointFileName, readEndpointFile } from '../../messaging/clients/router/disk/endpoint-file.js';
 import { readLastServer } from '../../messaging/clients/router/disk/last-server.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
+import { withSettings } from '../formats/yaml/config-edit.js';
+import { toYaml } from '../formats/yaml/serialize.js';
+import { parseYaml, yamlError } from '../formats/yaml/typed-yaml.js';
 import { spellingsIn, valueAt } from '../local/config-keys.js';
-import { withSettings } from '../model-files/formats/config-edit.js';
-import { toYaml } from '../model-files/formats/serialize.js';
-import { parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
 import type { EnrolmentToken } from './token.js';
 
 export function routerFilesIn(directory: string) {

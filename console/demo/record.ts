@@ -10,9 +10,9 @@ import { isAlive } from '../../messaging/testing/children.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { toYaml } from '../formats/yaml/serialize.js';
 import { commandLineOf } from '../local/command-line.js';
 import { makeUserFolder, userFolder } from '../local/user-folders.js';
-import { toYaml } from '../model-files/formats/serialize.js';
 
 const recordSchema = z.object({
   /** Process id of the demo itself. */

@@ -4,8 +4,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { parseYaml } from '../formats/yaml/typed-yaml.js';
 import { spellingsIn, valueAt } from '../local/config-keys.js';
-import { parseYaml } from '../model-files/yaml/typed-yaml.js';
 import { configFolder, hostConfigPaths, unitFolder, units } from './layout.js';
 import { programFindings } from './programs.js';
 

@@ -22,7 +22,7 @@ import { type FileAccess, settingsAccess } from '../../messaging/files/service-a
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { withSettings } from '../model-files/formats/config-edit.js';
+import { withSettings } from '../formats/yaml/config-edit.js';
 import { keepingEdits } from './edited-files.js';
 import { units } from './layout.js';
 import { runsReplacedProgram } from './programs.js';

@@ -13,7 +13,7 @@ import { controllerFiles, type FileText, natsHostFiles } from '../auth/operator/
 import type { KubernetesPlan } from '../auth/plan-file.js';
 import { manifestsFileOf } from '../auth/plan-file.js';
 import type { AuthStore } from '../auth/store.js';
-import { toYaml } from '../model-files/formats/serialize.js';
+import { toYaml } from '../formats/yaml/serialize.js';
 import { packageRoot } from '../package-paths.js';
 import * as at from './layout.js';
 import { ensureKey } from './write-bundles.js';

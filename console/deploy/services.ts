@@ -7,7 +7,7 @@ import { laterAuthority, losesAuthority } from '../../messaging/nats/credentials
 import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
 import { routerConfig } from '../auth/router-config.js';
 import type { EnrolmentToken } from '../auth/token.js';
-import { withSettings } from '../model-files/formats/config-edit.js';
+import { withSettings } from '../formats/yaml/config-edit.js';
 import { packageRoot, program } from '../package-paths.js';
 import { type AgentInstallation, agentDropIn, agentFolders, lostRules } from './agent-unit.js';
 import type { Bundle } from './bundle.js';

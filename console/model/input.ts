@@ -7,6 +7,9 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { documentFields } from '../../messaging/wire/schemas/model.js';
 import { takeSavedBlocks } from '../contents/copies.js';
+import { misreadSecret, quoteSecret, quotesSecret } from '../formats/yaml/quoted-secrets.js';
+import { parseYaml, singleYaml } from '../formats/yaml/typed-yaml.js';
+import { YamlProblem } from '../formats/yaml/yaml-checks.js';
 import { emptyFolderRemedy } from '../model-files/apply/broken-checkout.js';
 import {
   type EntityFile,
@@ -21,9 +24,6 @@ import { ValueFiles } from '../model-files/apply/value-files.js';
 import { readTextOrSnapshot } from '../model-files/formats/snapshot-file.js';
 import { specValue, typeOfField } from '../model-files/formats/spec-values.js';
 import { lookalikesIn, type UnquotedText } from '../model-files/formats/unquoted.js';
-import { misreadSecret, quoteSecret, quotesSecret } from '../model-files/yaml/quoted-secrets.js';
-import { parseYaml, singleYaml } from '../model-files/yaml/typed-yaml.js';
-import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import { usageError } from '../terminal/context.js';
 import { clearsAt, type DataShape } from './empty-document.js';
 

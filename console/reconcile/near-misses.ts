@@ -1,7 +1,7 @@
 /** Finds the terms of a selector that miss a router by what looks like a slip. Pure. */
 import { attributesKey, type Labels, type Term, valuesOf } from '../../messaging/rules/model/selector.js';
 import { cached } from '../../messaging/util/memoize.js';
-import { nearest } from '../presentation/suggest.js';
+import { nearest } from '../formats/suggest.js';
 
 export interface NearMiss<Router> {
   readonly key: string;

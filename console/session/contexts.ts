@@ -13,13 +13,13 @@ import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js
 import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { didYouMean } from '../formats/suggest.js';
+import { toYaml } from '../formats/yaml/serialize.js';
+import { invisibleCause, parseYaml, yamlError } from '../formats/yaml/typed-yaml.js';
+import { YamlProblem } from '../formats/yaml/yaml-checks.js';
 import { withFileLock } from '../local/file-lock.js';
 import { heirOf, makeUserFolder, userFolder } from '../local/user-folders.js';
-import { toYaml } from '../model-files/formats/serialize.js';
-import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
-import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import { type ContextMark, markColors } from '../presentation/context-mark.js';
-import { didYouMean } from '../presentation/suggest.js';
 
 export const contextNameSchema = z
   .string()

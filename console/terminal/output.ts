@@ -8,7 +8,7 @@ import type { Destination } from '../../messaging/files/destination.js';
 import { mapTexts } from '../../messaging/util/private-keys.js';
 import { withoutKeys } from '../../messaging/util/secret-shapes.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { toJson, toYaml } from '../model-files/formats/serialize.js';
+import { toJson, toYaml } from '../formats/yaml/serialize.js';
 import { type Aim, aimedText, shellLines } from '../presentation/aimed-commands.js';
 import type { Emphasis } from '../presentation/operation.js';
 import { cells, clean, cut, harmless } from '../presentation/text.js';

@@ -8,9 +8,9 @@ import { fileDestinationOf } from '../../messaging/files/destination.js';
 import { readTextFile } from '../../messaging/files/text-file.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { invisibleCause, parseYaml, yamlError } from '../formats/yaml/typed-yaml.js';
+import { YamlProblem } from '../formats/yaml/yaml-checks.js';
 import { heirOf, makeUserFolder, userFolder } from '../local/user-folders.js';
-import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
-import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import type { Keymap } from './key-bindings.js';
 import { historyMax } from './state/limits.js';
 

@@ -5,7 +5,7 @@
  */
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import { didYouMean } from '../presentation/suggest.js';
+import { didYouMean } from '../formats/suggest.js';
 import { graphemes } from '../presentation/text.js';
 import { type Binding, bindings, contexts, type Keymap, keymapOf } from './key-bindings.js';
 

@@ -2,7 +2,7 @@
 
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { isJsonMap } from '../../messaging/wire/kinds/document.js';
-import { nearest } from '../presentation/suggest.js';
+import { nearest } from '../formats/suggest.js';
 import type { IntendedWrite } from './intent.js';
 
 /** Keywords whose values are data, in which `format` is an ordinary key. */

@@ -2,7 +2,7 @@
 
 import { softwareVersion } from '../../../messaging/version.js';
 import { supportedVersions } from '../../../messaging/wire/protocol.js';
-import { choice } from '../../presentation/value-schemas.js';
+import { choice } from '../../formats/value-schemas.js';
 import { scripts, shells } from '../description/completion.js';
 import type { Tree } from '../description/described.js';
 import { renderMan } from '../description/man.js';

@@ -6,9 +6,9 @@ import { descriptorOf, mayBeSecret, whyNoFile } from '../../../messaging/files/s
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
+import { text as textOf } from '../../formats/value-schemas.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { clean } from '../../presentation/text.js';
-import { text as textOf } from '../../presentation/value-schemas.js';
 import {
   type Context,
   changeContexts,

@@ -1,6 +1,6 @@
 /** Loads the commands, file by file, in the order of the manual page. A command line loads only the file of its command. */
 
-import { anyText } from '../../presentation/value-schemas.js';
+import { anyText } from '../../formats/value-schemas.js';
 import { repeated } from '../config/setting.js';
 import type { Tree } from '../description/described.js';
 import { argument, type Command, defineGroup } from '../framework/command.js';

@@ -4,8 +4,8 @@ import * as z from 'zod';
 import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.js';
 import { logLevels } from '../../../messaging/util/log-line.js';
 import { identifierSchema, nodeIdSchema, requestIdSchema } from '../../../messaging/wire/identifiers.js';
+import { anyText, choice, list, path, text } from '../../formats/value-schemas.js';
 import { loginName } from '../../local/user.js';
-import { anyText, choice, list, path, text } from '../../presentation/value-schemas.js';
 import { contextNameSchema } from '../../session/contexts.js';
 import { commonFlags, outputFormats } from '../description/common-flags.js';
 import {

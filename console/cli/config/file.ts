@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
+import { type ConfigFile, parseConfigFile } from '../../formats/yaml/config-file.js';
 import { userFolder } from '../../local/user-folders.js';
-import { type ConfigFile, parseConfigFile } from '../../model-files/yaml/config-file.js';
 
 /**
  * Default paths of the config file. Only the first file that exists is read, so settings from two files are never

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { clientConfigFile, hostConfigPaths } from '../../deploy/layout.js';
-import type { ConfigFile } from '../../model-files/yaml/config-file.js';
+import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import type { ClientSettings } from '../../session/session.js';
 import type { Command } from '../framework/command.js';
 import { clientSettings } from './common.js';

@@ -6,7 +6,7 @@
 import { plainWords } from '../../../messaging/util/schema-problem.js';
 import { looksSecret } from '../../../messaging/util/secret-shapes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { ConfigFile } from '../../model-files/yaml/config-file.js';
+import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
 
 export interface Sources {

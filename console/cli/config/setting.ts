@@ -6,8 +6,8 @@
 import * as z from 'zod';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { exactDuration } from '../../../messaging/util/words.js';
-import { parseDuration } from '../../presentation/duration.js';
-import { choice, durationMs, integer, list } from '../../presentation/value-schemas.js';
+import { parseDuration } from '../../formats/duration.js';
+import { choice, durationMs, integer, list } from '../../formats/value-schemas.js';
 import { booleanOf } from '../description/booleans.js';
 import type { SettingText } from '../description/described.js';
 

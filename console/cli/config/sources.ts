@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
-import type { ConfigFile } from '../../model-files/yaml/config-file.js';
+import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import { chooseContext, contextsPath, requireUsable } from '../../session/contexts.js';
 import type { Command } from '../framework/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';

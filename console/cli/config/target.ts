@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { ConfigFile } from '../../model-files/yaml/config-file.js';
+import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import { type Context, contextKeys } from '../../session/contexts.js';
 import { ask } from '../../terminal/confirm.js';
 import type { Target } from '../../terminal/context.js';

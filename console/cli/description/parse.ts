@@ -1,7 +1,7 @@
 /** Parses the command line into a command, flags and words. Unknown words and flags are refused, never guessed. */
 
 import { Parser } from 'yargs/helpers';
-import { didYouMean, nearest } from '../../presentation/suggest.js';
+import { didYouMean, nearest } from '../../formats/suggest.js';
 import { usageError } from '../../terminal/context.js';
 import { commandLine, type Described, type SettingText } from './described.js';
 import { allSettings, childrenOf } from './help.js';

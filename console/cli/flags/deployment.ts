@@ -4,7 +4,7 @@ import * as z from 'zod';
 import { managedRoles, nameSchemaOf } from '../../auth/deployment.js';
 import { defaultFolder } from '../../auth/folder-flags.js';
 import { hostSchema } from '../../auth/host.js';
-import { choice, list, path, text } from '../../presentation/value-schemas.js';
+import { choice, list, path, text } from '../../formats/value-schemas.js';
 import {
   connectionSettings,
   dryRunSetting,

@@ -6,9 +6,9 @@ import { holderOfCreds } from '../../../messaging/nats/credentials/creds.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifiers.js';
 import { isOfService, startService } from '../../deploy/own-place.js';
+import { path, text } from '../../formats/value-schemas.js';
 import { listed } from '../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../presentation/start-command.js';
-import { path, text } from '../../presentation/value-schemas.js';
 import type { ClientSettings } from '../../session/session.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import {

@@ -6,7 +6,7 @@ import { exactDuration } from '../../../messaging/util/words.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
-import { durationMs, integer, text } from '../../presentation/value-schemas.js';
+import { durationMs, integer, text } from '../../formats/value-schemas.js';
 import { waitDefaultMs } from '../../rollout/flows/wait.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
 import { onOff, type SettingTable } from '../config/setting.js';

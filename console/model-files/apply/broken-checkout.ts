@@ -4,8 +4,8 @@
  */
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import type { SuspectFile } from '../../formats/yaml/file-tag.js';
 import { type DataPath, valueAt, valuesLike } from '../formats/data-paths.js';
-import type { SuspectFile } from '../yaml/file-tag.js';
 
 export interface SuspectValue extends SuspectFile {
   /** The path of the value of `!file` or `!folder`, within the config's data. */

@@ -10,12 +10,12 @@ import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { takeExportedBlocks } from '../../contents/copies.js';
+import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '../../formats/yaml/typed-yaml.js';
 import { type EntityDocument, readDocument } from '../formats/entity-document.js';
 import { type ExportFile, exportFormat, exportKeys } from '../formats/export-file.js';
 import { linesOfText, streamExport } from '../formats/export-stream.js';
 import { readTable } from '../formats/table.js';
 import { looksLikeTable } from '../import/read-source.js';
-import { type YamlDocument, type YamlOptions, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
 import { refusePointer, type SuspectValue } from './broken-checkout.js';
 import { isBare, undecodedAmong } from './value-folder.js';
 

@@ -20,8 +20,8 @@ import {
   type TaggedPath,
   type TaggedValue,
   taggedPaths,
-} from '../yaml/file-tag.js';
-import { type YamlTree, yamlTree } from '../yaml/typed-yaml.js';
+} from '../../formats/yaml/file-tag.js';
+import { type YamlTree, yamlTree } from '../../formats/yaml/typed-yaml.js';
 import { suspicionOf } from './broken-checkout.js';
 import { type CheckoutGap, GitStatus, refuseGap } from './git-status.js';
 import { type FolderListing, FolderProblem, listFolder, type Surroundings, steadyFolders } from './value-folder.js';

@@ -17,9 +17,9 @@ import {
 } from '../../../messaging/wire/schemas/model.js';
 import { withReferences } from '../../contents/stored-form.js';
 import { withEditableFiles } from '../../contents/views.js';
-import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
+import { toYaml } from '../../formats/yaml/serialize.js';
+import { type YamlDocument, yamlDocuments, yamlError } from '../../formats/yaml/typed-yaml.js';
 import { applySetTag, selectorTag, storedSelector, withoutApplyTags } from './key-tags.js';
-import { toYaml } from './serialize.js';
 import { asNumber, asText, specValues } from './spec-values.js';
 import { lookalikesIn, type UnquotedText } from './unquoted.js';
 

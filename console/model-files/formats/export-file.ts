@@ -13,9 +13,9 @@ import { byKindAndId, entitiesSha256 } from '../../../messaging/wire/model/entit
 import { type Position, positionSchema } from '../../../messaging/wire/position.js';
 import { type Entity, entitySchema } from '../../../messaging/wire/schemas/model.js';
 import { exportedBlocks, rootsOfEntities, takeExportedBlocks } from '../../contents/copies.js';
-import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
+import { toJson, toYaml } from '../../formats/yaml/serialize.js';
+import { exactNumber, invisibleCause, yamlDocuments, yamlError } from '../../formats/yaml/typed-yaml.js';
 import { invalidImport } from './invalid-import.js';
-import { toJson, toYaml } from './serialize.js';
 import { specValues } from './spec-values.js';
 import { repeatedJsonKey } from './typed-json.js';
 import { tableOf } from './write-table.js';

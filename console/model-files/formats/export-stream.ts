@@ -7,7 +7,7 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { takeExportedBlocks } from '../../contents/copies.js';
-import { exactNumber, parseYaml } from '../yaml/typed-yaml.js';
+import { exactNumber, parseYaml } from '../../formats/yaml/typed-yaml.js';
 import { exportFormat } from './export-file.js';
 import { repeatedJsonKey } from './typed-json.js';
 

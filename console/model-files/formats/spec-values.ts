@@ -36,7 +36,7 @@ const truths: ReadonlyMap<string, boolean> = new Map([
   ...['false', 'no', 'n', 'off'].map((word) => [word, false] as const),
 ]);
 
-/** Converts a number or boolean back into the text that was typed. See console/model-files/yaml/typed-yaml.ts. */
+/** Converts a number or boolean back into the text that was typed. See console/formats/yaml/typed-yaml.ts. */
 export function asText(given: unknown): unknown {
   return typeof given === 'number' || typeof given === 'boolean' ? String(given) : given;
 }

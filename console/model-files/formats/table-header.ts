@@ -1,6 +1,6 @@
 /** Finds the header of a table, and the meaning of each column. The header need not be the first row. */
 import { documentFields, specFields } from '../../../messaging/wire/schemas/model.js';
-import { nearest } from '../../presentation/suggest.js';
+import { nearest } from '../../formats/suggest.js';
 import { firstRow } from './csv.js';
 
 export const separators = { ',': 'commas', ';': 'semicolons', '\t': 'tabs' } as const;

@@ -6,8 +6,8 @@
 import { ownValue } from '../../../messaging/rules/model/patch.js';
 import { byCodeUnit } from '../../../messaging/wire/model/entity-hash.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { toJson } from '../../formats/yaml/serialize.js';
 import { textCell, writeRow } from './csv.js';
-import { toJson } from './serialize.js';
 import { titleOfField } from './table-header.js';
 
 export interface Table {

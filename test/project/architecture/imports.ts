@@ -49,6 +49,7 @@ const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'no
 const consoleRooms = [
   'package-paths',
   'local',
+  'formats',
   'contents',
   'presentation',
   'entity-rules',

@@ -15,7 +15,7 @@ import { keysFor } from '../../../auth/keys.js';
 import { modeOf } from '../../../auth/mode.js';
 import { fileNames } from '../../../auth/nats-config.js';
 import { AuthStore } from '../../../auth/store.js';
-import { choice, integer, list, path, text } from '../../../presentation/value-schemas.js';
+import { choice, integer, list, path, text } from '../../../formats/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { done } from '../../../terminal/output.js';
 import { connectionSettings, setting, switchSetting, textFlag, yesSetting } from '../../config/common.js';

@@ -16,7 +16,7 @@ import { hostSchema } from '../../../auth/host.js';
 import { modeOf } from '../../../auth/mode.js';
 import { runRegistrar } from '../../../auth/registrar.js';
 import { AuthStore } from '../../../auth/store.js';
-import { anyText, choice, integer, list, path, text } from '../../../presentation/value-schemas.js';
+import { anyText, choice, integer, list, path, text } from '../../../formats/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { parentSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { choiceValue, timeValue } from '../../config/setting.js';

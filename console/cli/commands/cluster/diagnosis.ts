@@ -3,9 +3,9 @@
 import { holderOfCreds } from '../../../../messaging/nats/credentials/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';
+import { durationMs, path, text } from '../../../formats/value-schemas.js';
 import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
-import { durationMs, path, text } from '../../../presentation/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import { checkLines } from '../../../terminal/operation-lines.js';
 import {

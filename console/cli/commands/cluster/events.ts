@@ -3,10 +3,10 @@
 import * as z from 'zod';
 import { readIncidents } from '../../../../messaging/rules/history/read.js';
 import { historyKinds } from '../../../../messaging/wire/history-kinds.js';
+import { anyText, choice, integer, list } from '../../../formats/value-schemas.js';
 import { showEvents } from '../../../inspect/events.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { formatTime } from '../../../presentation/format.js';
-import { anyText, choice, integer, list } from '../../../presentation/value-schemas.js';
 import { printedColumns, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';
 import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';

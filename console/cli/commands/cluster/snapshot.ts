@@ -3,6 +3,7 @@ import { leaderOrStandalone, prunerIds } from '../../../../messaging/rules/healt
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { SnapshotView } from '../../../../messaging/wire/schemas/api.js';
+import { anyText, path } from '../../../formats/value-schemas.js';
 import { saveSnapshot } from '../../../operations/save-snapshot.js';
 import { listSnapshots, type SnapshotList, wholeFileMaxMs } from '../../../operations/snapshots.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
@@ -10,7 +11,6 @@ import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
 import { unprunedNote } from '../../../presentation/snapshots.js';
 import { clean } from '../../../presentation/text.js';
-import { anyText, path } from '../../../presentation/value-schemas.js';
 import { readCluster } from '../../../session/cluster-view.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget } from '../../../terminal/context.js';

@@ -1,8 +1,8 @@
 /** `quorate status` and `quorate verify`: whether the cluster is healthy, and its members agree. */
 
+import { durationMs } from '../../../formats/value-schemas.js';
 import { askLeader, shownStatus } from '../../../inspect/status.js';
 import { verifyModels } from '../../../inspect/verify.js';
-import { durationMs } from '../../../presentation/value-schemas.js';
 import { followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import { watch } from '../../../terminal/watch.js';
 import {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import * as at from '../../../deploy/layout.js';
-import { text } from '../../../presentation/value-schemas.js';
+import { text } from '../../../formats/value-schemas.js';
 import type { ExitCode } from '../../../terminal/context.js';
 import {
   connectionSettings,

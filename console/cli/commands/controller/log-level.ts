@@ -3,8 +3,8 @@
 import { logLevels } from '../../../../messaging/util/log-line.js';
 import { exactDuration } from '../../../../messaging/util/words.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { durationMs, text } from '../../../formats/value-schemas.js';
 import { formatTime } from '../../../presentation/format.js';
-import { durationMs, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
 import { inTarget, usageError } from '../../../terminal/context.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';

@@ -10,7 +10,7 @@ import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { upgradePendingFile } from '../../../deploy/layout.js';
 import { deployedPlace } from '../../../deploy/own-place.js';
-import { anyText, durationMs, integer, list, path, text } from '../../../presentation/value-schemas.js';
+import { anyText, durationMs, integer, list, path, text } from '../../../formats/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import { aborted } from '../../../terminal/context.js';
 import {

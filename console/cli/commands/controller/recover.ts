@@ -3,9 +3,9 @@
 import { resolve } from 'node:path';
 import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { anyText, text } from '../../../formats/value-schemas.js';
 import { beginEmpty, recoverFrom } from '../../../operations/bootstrap.js';
 import { recoverOnline } from '../../../operations/recover.js';
-import { anyText, text } from '../../../presentation/value-schemas.js';
 import { requireAccess } from '../../../session/access.js';
 import { withSession } from '../../../session/session.js';
 import { replanning } from '../../../terminal/confirm.js';

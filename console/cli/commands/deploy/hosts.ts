@@ -3,7 +3,7 @@
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostSchema } from '../../../auth/host.js';
 import { readArchive } from '../../../deploy/archive.js';
-import { text } from '../../../presentation/value-schemas.js';
+import { text } from '../../../formats/value-schemas.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import {
   acceptUntestedSetting,

@@ -3,8 +3,8 @@
 import { configuredRouter } from '../../../auth/router-config.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
-import { parseConfigFile } from '../../../model-files/yaml/config-file.js';
-import { durationMs, path } from '../../../presentation/value-schemas.js';
+import { durationMs, path } from '../../../formats/value-schemas.js';
+import { parseConfigFile } from '../../../formats/yaml/config-file.js';
 import {
   dryRunSetting,
   fileSetting,

@@ -11,7 +11,7 @@ import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { defaultNatsImage } from '../../../deploy/flows/plan-pods.js';
 import { firstPlan } from '../../../deploy/plan.js';
-import { integer, text } from '../../../presentation/value-schemas.js';
+import { integer, text } from '../../../formats/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import type { SettingValues } from '../../config/setting.js';

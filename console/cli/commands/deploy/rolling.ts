@@ -1,6 +1,6 @@
 /** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
 
-import { path } from '../../../presentation/value-schemas.js';
+import { path } from '../../../formats/value-schemas.js';
 import {
   clientSettings,
   dryRunSetting,

@@ -3,11 +3,11 @@
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { choice } from '../../../formats/value-schemas.js';
 import { memberLines } from '../../../inspect/status.js';
 import { runOperation } from '../../../operations/run.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
-import { choice } from '../../../presentation/value-schemas.js';
 import { type ClusterView, followCluster, readWholeCluster } from '../../../session/cluster-view.js';
 import type { Session } from '../../../session/session.js';
 import { type Output, pending } from '../../../terminal/output.js';

@@ -1,9 +1,9 @@
 /** `quorate migrate` and `quorate upgrade`: change the mode or the version of the controllers. */
 
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
+import { text } from '../../../formats/value-schemas.js';
 import { runOperation } from '../../../operations/run.js';
 import { upgradeMembers } from '../../../operations/upgrade.js';
-import { text } from '../../../presentation/value-schemas.js';
 import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
 import { listValue } from '../../config/setting.js';
 import { operationSettings, understoodSettings } from '../../flags/operations.js';

@@ -3,9 +3,9 @@
 import { withRegularFile } from '../../../../messaging/files/given-file.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { anyText } from '../../../formats/value-schemas.js';
 import { runOperation } from '../../../operations/run.js';
 import { bringFile, hashFile, takeFrom } from '../../../operations/stage-file.js';
-import { anyText } from '../../../presentation/value-schemas.js';
 import type { ConfirmFlags } from '../../../terminal/confirm.js';
 import { usageError } from '../../../terminal/context.js';
 import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodSetting } from '../../config/common.js';

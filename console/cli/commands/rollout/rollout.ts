@@ -1,6 +1,6 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 
-import { anyText } from '../../../presentation/value-schemas.js';
+import { anyText } from '../../../formats/value-schemas.js';
 import {
   abortAndFollow,
   confirmAndPromote,

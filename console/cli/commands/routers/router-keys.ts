@@ -14,7 +14,7 @@ import { ignoreSecrets } from '../../../auth/gitignore.js';
 import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
 import { currentServers } from '../../../auth/router-config.js';
 import { storedProxy } from '../../../auth/router-proxy.js';
-import { path } from '../../../presentation/value-schemas.js';
+import { path } from '../../../formats/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {
   connectionSettings,

@@ -3,6 +3,7 @@
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { anyText, text } from '../../../formats/value-schemas.js';
 import { showRunningConfigs } from '../../../inspect/running-configs.js';
 import { showSite } from '../../../inspect/site.js';
 import { allOfKind, allRouters, pageLimit } from '../../../model-access/read-routers.js';
@@ -30,7 +31,6 @@ import {
 } from '../../../presentation/labelled-routers.js';
 import { ruleDifferences, runsDeliveredRules } from '../../../presentation/rule-sets.js';
 import { wrap } from '../../../presentation/text.js';
-import { anyText, text } from '../../../presentation/value-schemas.js';
 import { withSession } from '../../../session/session.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Column, printedColumns, tableLines } from '../../../terminal/table.js';

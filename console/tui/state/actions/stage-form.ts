@@ -3,7 +3,7 @@
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { bakeMsMax } from '../../../../messaging/wire/schemas/rollout-policy.js';
-import { parseDuration, typedDuration } from '../../../presentation/duration.js';
+import { parseDuration, typedDuration } from '../../../formats/duration.js';
 import { inputOf } from '../input/text-input.js';
 import type { StageForm, StageSettings } from '../overlays.js';
 

@@ -2,7 +2,7 @@
 
 import { membersOf } from '../../../../messaging/rules/health/judge/members.js';
 import { listed, someNames } from '../../../../messaging/util/words.js';
-import { editDistance } from '../../../presentation/suggest.js';
+import { editDistance } from '../../../formats/suggest.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { flashed } from '../input/navigation.js';
 import { type State, withView } from '../state.js';

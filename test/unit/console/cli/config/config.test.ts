@@ -6,7 +6,7 @@ import { connectionSettings, setting } from '../../../../../console/cli/config/c
 import { configFilePath, loadConfigFile } from '../../../../../console/cli/config/file.js';
 import { resolveSettings } from '../../../../../console/cli/config/resolve.js';
 import { onOff } from '../../../../../console/cli/config/setting.js';
-import { anyText, durationMs, integer, list } from '../../../../../console/presentation/value-schemas.js';
+import { anyText, durationMs, integer, list } from '../../../../../console/formats/value-schemas.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 

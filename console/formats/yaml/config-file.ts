@@ -3,7 +3,7 @@ import { looksSecret } from '../../../messaging/util/secret-shapes.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
 import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../local/config-keys.js';
-import { didYouMean } from '../../presentation/suggest.js';
+import { didYouMean } from '../suggest.js';
 import { singleYaml, yamlError } from './typed-yaml.js';
 
 export interface ConfigFile {

@@ -4,7 +4,7 @@
  */
 import { Document, isNode, parseDocument, type Scalar, type ScalarTag, visit } from 'yaml';
 import { escapedDocument, leftUnescaped } from '../../../messaging/util/escapes.js';
-import { inTypographicQuotes } from '../yaml/yaml-checks.js';
+import { inTypographicQuotes } from './yaml-checks.js';
 
 export function toJson(value: unknown, indent?: number): string {
   return escapedDocument(JSON.stringify(value, null, indent));

@@ -2,7 +2,7 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
-import { withSettings } from '../../../../../console/model-files/formats/config-edit.js';
+import { withSettings } from '../../../../../console/formats/yaml/config-edit.js';
 import { drawn } from '../../../../support/texts.js';
 
 const own = "# ours\ncluster: 'a b'\nnode:\n  dataDir: /srv/data\n  backup:\n    keep: 7 # a week\n";
