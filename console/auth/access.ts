@@ -6,7 +6,7 @@ import type { ConnectionOptions, NatsConnection } from '../../messaging/nats/con
 import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/search/past-leaf-nodes.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
-import { sessionClientOf } from '../leader-search/session-client.js';
+import { sessionClientOf } from '../client/leader-search/session-client.js';
 import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
 import { type FolderFlags, folderFlags } from './folder-flags.js';
 import { modeOf } from './mode.js';

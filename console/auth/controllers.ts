@@ -8,7 +8,7 @@ import { shellOperands } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { statusesNearLeader } from '../leader-search/search.js';
+import { statusesNearLeader } from '../client/leader-search/search.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
 import { FolderError } from './folder-flags.js';

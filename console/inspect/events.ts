@@ -11,7 +11,7 @@ import { protocolVersion } from '../../messaging/wire/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { HistoryPage, JournalCut } from '../../messaging/wire/schemas/history.js';
 import { entityTypeOfKind, type ModelChange } from '../../messaging/wire/schemas/model.js';
-import { pageLimit } from '../model-access/read-routers.js';
+import { pageLimit } from '../client/read-routers.js';
 import { eventRowOf } from '../presentation/event-row.js';
 import { formatCount, formatTime } from '../presentation/format.js';
 import { cutNotes } from '../presentation/journal-cut.js';

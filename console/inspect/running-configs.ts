@@ -3,9 +3,9 @@
 import { visibleProse } from '../../messaging/util/escapes.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
+import { allRouters } from '../client/read-routers.js';
+import { allRunningConfigs } from '../client/read-running.js';
 import { getEntity } from '../model/read.js';
-import { allRouters } from '../model-access/read-routers.js';
-import { allRunningConfigs } from '../model-access/read-running.js';
 import { formatTime } from '../presentation/format.js';
 import {
   lackedPosition,

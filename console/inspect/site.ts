@@ -1,5 +1,5 @@
 /** `quorate routers inspect`: asks an agent about its programs. */
-import { inspectRouter } from '../model-access/read-routers.js';
+import { inspectRouter } from '../client/read-routers.js';
 import { agentFacts, type Fact, logFacts, programSummaries, unansweredText } from '../presentation/inspection.js';
 import { cells, clean, fitted, wrap } from '../presentation/text.js';
 import type { Tone } from '../presentation/tones.js';

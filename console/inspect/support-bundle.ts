@@ -22,7 +22,7 @@ import { historyKinds } from '../../messaging/wire/history-kinds.js';
 import { supportedVersions } from '../../messaging/wire/protocol.js';
 import type { QuorateEvent } from '../../messaging/wire/schemas/events.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { allRouters, pageLimit } from '../model-access/read-routers.js';
+import { allRouters, pageLimit } from '../client/read-routers.js';
 import { clockStamp, formatBytes, plural } from '../presentation/format.js';
 import { readCluster } from '../session/cluster-view.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';

@@ -5,8 +5,8 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { configIdsOf } from '../../messaging/wire/kinds/config.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { allOfKind, allRouters } from '../client/read-routers.js';
 import { plainFormOf } from '../contents/stored-form.js';
-import { allOfKind, allRouters } from './read-routers.js';
 
 export interface PlainReaders {
   /** False until every controller can store files. */

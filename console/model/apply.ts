@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { withoutStagedData } from '../../messaging/wire/kinds/config.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
-import { enrolledRouters } from '../model-access/read-routers.js';
+import { enrolledRouters } from '../client/read-routers.js';
 import { plural } from '../presentation/format.js';
 import { commandOfApply, prefixOf } from '../reconcile/apply-command.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';

@@ -3,7 +3,7 @@
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { isPaused } from '../../messaging/wire/schemas/stages.js';
-import { allRouters } from '../model-access/read-routers.js';
+import { allRouters } from '../client/read-routers.js';
 import { plural } from '../presentation/format.js';
 import { clean } from '../presentation/text.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';

@@ -2,10 +2,10 @@
 
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { WholeModel } from '../client/read-model.js';
+import { allRouters, enrolledRouters } from '../client/read-routers.js';
+import { allRunningConfigs } from '../client/read-running.js';
 import { onlyInModelNote, onlyInModelOf } from '../model-access/only-in-model.js';
-import type { WholeModel } from '../model-access/read-model.js';
-import { allRouters, enrolledRouters } from '../model-access/read-routers.js';
-import { allRunningConfigs } from '../model-access/read-running.js';
 import { clean } from '../presentation/text.js';
 import { isAmong } from '../reconcile/apply-plan.js';
 import { unfinishedRollouts } from '../rollout/drive/unfinished.js';

@@ -9,9 +9,9 @@ import { newRequestId } from '../../messaging/wire/identifiers.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { UndoObstacle, UndoPlan } from '../../messaging/wire/schemas/changes.js';
+import { writeIn } from '../client/past-change.js';
 import { loadUndoFiles } from '../contents/past-files.js';
 import { withFiles } from '../contents/views.js';
-import { writeIn } from '../model-access/past-change.js';
 import { formatCount, formatTime, plural } from '../presentation/format.js';
 import {
   changeText,

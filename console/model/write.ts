@@ -7,11 +7,11 @@ import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { nthRequestId } from '../../messaging/wire/identifiers.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../messaging/wire/schemas/model.js';
+import { readModel } from '../client/read-model.js';
 import { loadAllFiles } from '../contents/download.js';
 import { withEditableFiles } from '../contents/views.js';
 import type { Draft } from '../entity-rules.js';
 import { EditFile } from '../local/editor.js';
-import { readModel } from '../model-access/read-model.js';
 import type { PlacedDocument } from '../model-files/apply/entity-files.js';
 import {
   type EntityDocument,

@@ -9,7 +9,7 @@ import { QuorateError } from '../../messaging/wire/errors.js';
 import { byCodeUnit } from '../../messaging/wire/model/entity-hash.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { SessionClient } from '../leader-search/search.js';
+import type { SessionClient } from '../client/leader-search/search.js';
 import { factsOf } from '../session/cluster-view.js';
 
 export interface Elsewhere {

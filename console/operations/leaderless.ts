@@ -24,7 +24,7 @@ import type {
   OperationView,
 } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { allRouters } from '../model-access/read-routers.js';
+import { allRouters } from '../client/read-routers.js';
 import { countsInWords, formatTime, listed, plural } from '../presentation/format.js';
 import { mayBeLost } from '../presentation/recovery.js';
 import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from './elsewhere.js';

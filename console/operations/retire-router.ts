@@ -17,7 +17,7 @@ import { appliedLines, type FolderOptions } from '../auth/flows/outcome.js';
 import { revokeKeys } from '../auth/keys.js';
 import { markRevoked, routerEntity } from '../auth/model-mark.js';
 import { AuthStore } from '../auth/store.js';
-import { allOfKind } from '../model-access/read-routers.js';
+import { allOfKind } from '../client/read-routers.js';
 import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../terminal/confirm.js';

@@ -18,7 +18,7 @@ import { exactDuration, plural } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { retriedAtOnceMax } from '../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
-import { allRouters } from '../model-access/read-routers.js';
+import { allRouters } from '../client/read-routers.js';
 import { editsText, onlyWaits } from '../presentation/retry-checks.js';
 import { clean } from '../presentation/text.js';
 import { pollReports } from '../rollout/drive/poll-reports.js';

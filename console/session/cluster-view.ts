@@ -16,9 +16,9 @@ import {
 import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import type { SessionClient } from '../leader-search/search.js';
-import { statusesNearLeader } from '../leader-search/search.js';
-import { roundTripMaxMs } from '../leader-search/statuses.js';
+import type { SessionClient } from '../client/leader-search/search.js';
+import { statusesNearLeader } from '../client/leader-search/search.js';
+import { roundTripMaxMs } from '../client/leader-search/statuses.js';
 import type { Session } from './session.js';
 
 export interface ClusterView {

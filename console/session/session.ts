@@ -13,7 +13,7 @@ import { deployVerbs } from '../../messaging/wire/deploy-verbs.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { folderFlags } from '../auth/folder-flags.js';
-import type { SessionClient } from '../leader-search/search.js';
+import type { SessionClient } from '../client/leader-search/search.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';
 import type { CommandContext } from '../terminal/context.js';
@@ -66,7 +66,7 @@ export async function withSession<T>(
     { withVersionFloor },
   ] = await Promise.all([
     import('../../messaging/nats/search/past-leaf-nodes.js'),
-    import('../leader-search/session-client.js'),
+    import('../client/leader-search/session-client.js'),
     import('./request-ids.js'),
     import('./patience.js'),
     import('./message.js'),

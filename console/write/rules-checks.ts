@@ -8,9 +8,9 @@ import { isJsonMap } from '../../messaging/wire/kinds/document.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { parseRules, signedRulesIn } from '../agent-rules/rules-config.js';
 import { checkSignature } from '../agent-rules/signature.js';
+import { allRouters } from '../client/read-routers.js';
 import { loadFiles } from '../contents/download.js';
 import { knownBlocks } from '../contents/known.js';
-import { allRouters } from '../model-access/read-routers.js';
 import { droppedByRules, isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 

@@ -7,7 +7,7 @@ import { routersById } from '../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { windowsOf } from '../../messaging/wire/kinds/window.js';
 import { entityKey } from '../../messaging/wire/model/entity-key.js';
-import { allOfKind, allRouters } from '../model-access/read-routers.js';
+import { allOfKind, allRouters } from '../client/read-routers.js';
 import { sharedPart } from '../rollout/plan/in-the-way.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 

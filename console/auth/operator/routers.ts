@@ -14,7 +14,7 @@ import { isRetryable, QuorateError } from '../../../messaging/wire/errors.js';
 import { isIdentifier } from '../../../messaging/wire/identifiers.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { allOfKind } from '../../model-access/read-routers.js';
+import { allOfKind } from '../../client/read-routers.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { trustOf } from '../deployment.js';
 import { nothingToApply } from '../effect.js';

@@ -30,7 +30,7 @@ import { deployPrefix, deployVerbs } from '../../../messaging/wire/deploy-verbs.
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { overRouterLink } from '../../auth/key-request.js';
-import { roundTripMaxMs } from '../../leader-search/statuses.js';
+import { roundTripMaxMs } from '../../client/leader-search/statuses.js';
 import type { NatsFacts, OpenTwins, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';
 import { tryLimits } from './limits.js';

@@ -5,7 +5,7 @@ import { applyStateOf } from '../../../messaging/rules/rollout/reports.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import { isCurrent } from '../../../messaging/wire/schemas/running-configs.js';
-import { allRouters } from '../../model-access/read-routers.js';
+import { allRouters } from '../../client/read-routers.js';
 import { type Described, readConfigs } from './own-configs.js';
 
 export class AwaitedRouters {

@@ -3,7 +3,7 @@ import { hasReached } from '../../../messaging/rules/rollout/reports.js';
 import type { Position } from '../../../messaging/wire/position.js';
 import { type ReportSummary, rolloutListedMax } from '../../../messaging/wire/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import { allRouters } from '../../model-access/read-routers.js';
+import { allRouters } from '../../client/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;

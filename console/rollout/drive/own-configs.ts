@@ -7,8 +7,8 @@ import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
-import { allOfKind, allRouters } from '../../model-access/read-routers.js';
-import { allRunningConfigs } from '../../model-access/read-running.js';
+import { allOfKind, allRouters } from '../../client/read-routers.js';
+import { allRunningConfigs } from '../../client/read-running.js';
 import { type DescribedConfigs, describedConfigs } from '../../reconcile/described-configs.js';
 
 /** What the files of a command describe. */

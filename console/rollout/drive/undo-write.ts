@@ -7,7 +7,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js'
 import { newRequestId, rejectionRevertIdOf } from '../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
-import { readPastChange } from '../../model-access/past-change.js';
+import { readPastChange } from '../../client/past-change.js';
 
 /** An undo is planned again this often if an entity changes between the plan and the undo. */
 const undoAttemptsMax = 3;

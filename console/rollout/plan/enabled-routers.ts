@@ -25,8 +25,8 @@ import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { settledRouters } from '../../model-access/read-routers.js';
-import { allRunningConfigs } from '../../model-access/read-running.js';
+import { settledRouters } from '../../client/read-routers.js';
+import { allRunningConfigs } from '../../client/read-running.js';
 import { takesPartIn } from './default-stages.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 

@@ -23,8 +23,8 @@ import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-poli
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { settledRouters } from '../../client/read-routers.js';
 import { loadFiles } from '../../contents/download.js';
-import { settledRouters } from '../../model-access/read-routers.js';
 import type { Step } from '../../model-access/step.js';
 import type { DriveSettings } from '../drive/drive.js';
 import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';

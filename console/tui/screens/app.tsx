@@ -160,7 +160,7 @@ function firstHeard(shell: Shell, waitMs: number): Promise<void> {
 /** Writes the model like `quorate export`. Loaded on demand, because the first screen does not need it. */
 async function exportModel({ client, cluster, version = '' }: ConsoleOptions, fileName: string): Promise<string> {
   const [{ readModel }, { exportOf, writeExport }] = await Promise.all([
-    import('../../model-access/read-model.js'),
+    import('../../client/read-model.js'),
     import('../../model-files/formats/export-file.js'),
   ]);
   const made = exportOf(await readModel({ client, kinds: [] }), cluster, version);

@@ -5,8 +5,8 @@
 
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { allOfKind } from '../../../console/model-access/read-routers.js';
-import { allRunningConfigs } from '../../../console/model-access/read-running.js';
+import { allOfKind } from '../../../console/client/read-routers.js';
+import { allRunningConfigs } from '../../../console/client/read-running.js';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { permissionsOf } from '../../../messaging/nats/credentials/permissions.js';

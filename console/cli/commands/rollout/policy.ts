@@ -4,7 +4,7 @@ import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { checkPolicy, policyText } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/wire/schemas/rollout-policy.js';
-import { allOfKind } from '../../../model-access/read-routers.js';
+import { allOfKind } from '../../../client/read-routers.js';
 import { formatDuration, formatTime, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { withSession } from '../../../session/session.js';

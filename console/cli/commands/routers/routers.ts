@@ -3,10 +3,10 @@
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { allOfKind, allRouters, pageLimit } from '../../../client/read-routers.js';
 import { anyText, text } from '../../../formats/value-schemas.js';
 import { showRunningConfigs } from '../../../inspect/running-configs.js';
 import { showSite } from '../../../inspect/site.js';
-import { allOfKind, allRouters, pageLimit } from '../../../model-access/read-routers.js';
 import { retireRouter } from '../../../operations/retire-router.js';
 import { retryRouters } from '../../../operations/retry-routers.js';
 import { runOperation } from '../../../operations/run.js';

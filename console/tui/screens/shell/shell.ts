@@ -9,7 +9,7 @@ import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/conn
 import { currentMoment } from '../../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
-import type { SessionClient } from '../../../leader-search/search.js';
+import type { SessionClient } from '../../../client/leader-search/search.js';
 import { homeFolder } from '../../../local/user-folders.js';
 import { retry } from '../../../operations/retry-routers.js';
 import { readLocal, upload } from '../../../operations/snapshot-upload.js';

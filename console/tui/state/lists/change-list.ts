@@ -7,7 +7,7 @@ import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { memoized } from '../../../../messaging/util/memoize.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
-import { listingOf } from '../../../model-access/past-change.js';
+import { listingOf } from '../../../client/past-change.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';
 import { newestChange } from '../../../presentation/columns/routers.js';
 import { formatCount } from '../../../presentation/format.js';

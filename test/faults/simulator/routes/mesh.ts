@@ -1,7 +1,7 @@
 /** The recommended deployment in the simulator: one NATS server beside each controller, with routers and commands on each. */
 import { join } from 'node:path';
-import { OtherServers } from '../../../../console/leader-search/other-servers.js';
-import { LeaderTracker } from '../../../../console/leader-search/search.js';
+import { OtherServers } from '../../../../console/client/leader-search/other-servers.js';
+import { LeaderTracker } from '../../../../console/client/leader-search/search.js';
 import { readWholeCluster } from '../../../../console/session/cluster-view.js';
 import type { Session } from '../../../../console/session/session.js';
 import { createApiClient } from '../../../../messaging/clients/api/client.js';

@@ -1,5 +1,5 @@
 /** Compares what `routers configs` and `quorate routers` say of each router with what its program runs. */
-import { allRunningConfigs } from '../../../../../console/model-access/read-running.js';
+import { allRunningConfigs } from '../../../../../console/client/read-running.js';
 import { dataReader } from '../../../../../messaging/rules/rollout/router-effects.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../../../../messaging/wire/kinds/config.js';

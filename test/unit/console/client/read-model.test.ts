@@ -3,7 +3,7 @@
  * at every request.
  */
 import test from 'ava';
-import { readModel } from '../../../../console/model-access/read-model.js';
+import { readModel } from '../../../../console/client/read-model.js';
 import type { ApiClient, Entity, Position } from '../../../../messaging/index.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { entitiesSha256 } from '../../../../messaging/wire/model/entity-hash.js';

@@ -1,7 +1,7 @@
 /** Reads the statuses at the other servers behind a command's addresses, over connections that stay open until `close`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import type { NatsConnection } from '../../messaging/nats/connection.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import {
   type Candidate,
   hangUp,
@@ -9,7 +9,7 @@ import {
   type ServerSearch,
   searchServers,
   type Trial,
-} from '../../messaging/nats/search/trials.js';
+} from '../../../messaging/nats/search/trials.js';
 import type { ServerAnswer } from './leader-choice.js';
 import { collectStatuses } from './statuses.js';
 

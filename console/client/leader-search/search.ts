@@ -4,15 +4,15 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { isUncertain } from '../../messaging/clients/api/may-be-done.js';
-import { isUnanswered } from '../../messaging/nats/failure.js';
-import { staleAfterMs } from '../../messaging/rules/health/judge/limits.js';
-import { leads } from '../../messaging/rules/health/judge/partial-view.js';
-import { otherMembersOf } from '../../messaging/rules/health/judge/routes.js';
-import { type QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import { apiVerbs } from '../../messaging/wire/schemas/api.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { isUncertain } from '../../../messaging/clients/api/may-be-done.js';
+import { isUnanswered } from '../../../messaging/nats/failure.js';
+import { staleAfterMs } from '../../../messaging/rules/health/judge/limits.js';
+import { leads } from '../../../messaging/rules/health/judge/partial-view.js';
+import { otherMembersOf } from '../../../messaging/rules/health/judge/routes.js';
+import { type QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import { apiVerbs } from '../../../messaging/wire/schemas/api.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type ServerAnswer, serverWithLeader } from './leader-choice.js';
 import type { OtherServers } from './other-servers.js';
 import { collectStatuses } from './statuses.js';

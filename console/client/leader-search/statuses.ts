@@ -1,7 +1,7 @@
 /** Collects the statuses of the controllers that answer through one connection. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 /** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
 export const roundTripMaxMs = 500;

@@ -1,8 +1,8 @@
 /** The API client of a command. If its addresses may lead to several servers, it goes where the leader is. */
-import { type ApiClientOptions, createApiClient } from '../../messaging/clients/api/client.js';
-import { urlOf } from '../../messaging/nats/address.js';
-import { type ConnectionOptions, type NatsConnection, trialsBeside } from '../../messaging/nats/connection.js';
-import { moveConnection, serversOf } from '../../messaging/nats/dial/move.js';
+import { type ApiClientOptions, createApiClient } from '../../../messaging/clients/api/client.js';
+import { urlOf } from '../../../messaging/nats/address.js';
+import { type ConnectionOptions, type NatsConnection, trialsBeside } from '../../../messaging/nats/connection.js';
+import { moveConnection, serversOf } from '../../../messaging/nats/dial/move.js';
 import { OtherServers } from './other-servers.js';
 import { LeaderTracker, type SessionClient } from './search.js';
 

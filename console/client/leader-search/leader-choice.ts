@@ -1,8 +1,8 @@
 /** Decides whether a command that hears no leader may move to another NATS server. Pure. */
 
-import { leads } from '../../messaging/rules/health/judge/partial-view.js';
-import { relateTimelines } from '../../messaging/wire/position.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { leads } from '../../../messaging/rules/health/judge/partial-view.js';
+import { relateTimelines } from '../../../messaging/wire/position.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 /** The statuses that were collected through one server. */
 export interface ServerAnswer {
