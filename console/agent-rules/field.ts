@@ -6,7 +6,7 @@ import { followLinks } from '../../messaging/contents/links.js';
 import { type Blocks, readFile, readFolder } from '../../messaging/contents/read.js';
 import { asReference, referenceValue } from '../../messaging/contents/references.js';
 import { isJsonMap, shortened } from '../../messaging/wire/kinds/document.js';
-import { namesProblem } from '../contents/file-names.js';
+import { namesProblem } from '../../messaging/contents/file-names.js';
 
 /** Plain data says nothing about whether a file is executable. */
 export type DeliveredEntry =

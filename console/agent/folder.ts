@@ -11,7 +11,7 @@ import { StepError } from '../../messaging/clients/router/config/config-handler.
 import { withDescriptor } from '../../messaging/files/atomic-file.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { isSpareFolder } from '../contents/file-names.js';
+import { isSpareFolder } from '../../messaging/contents/file-names.js';
 import { type Access, permittedOwner, realPathOf } from './file-version.js';
 
 const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;

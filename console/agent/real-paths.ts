@@ -20,7 +20,7 @@ import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { cached } from '../../messaging/util/memoize.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { isSpareFolder } from '../contents/file-names.js';
+import { isSpareFolder } from '../../messaging/contents/file-names.js';
 import { type FileSet, type FileVersion, permittedOwner, readEntry, realPathOf } from './file-version.js';
 import { entryAt, isBelow, type Layout, setgidBit } from './folder.js';
 

@@ -8,7 +8,7 @@ import { closeSync, existsSync, linkSync, mkdirSync, readdirSync, rmdirSync, unl
 import { dirname, join } from 'node:path';
 import { cached } from '../../messaging/util/memoize.js';
 import { ignoringErrors, tryOr } from '../../messaging/util/try-or.js';
-import { spareFolderOf } from '../contents/file-names.js';
+import { spareFolderOf } from '../../messaging/contents/file-names.js';
 import { type FileSet, type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
 import { entryAt, foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
 

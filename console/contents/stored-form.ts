@@ -14,7 +14,7 @@ import { formatCount } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { dataBytesMax, isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { bytesOf } from './download.js';
-import { caseCollision, namesProblem } from './file-names.js';
+import { caseCollision, namesProblem } from '../../messaging/contents/file-names.js';
 import { addBlock, knownBlocks } from './known.js';
 import { knownEntries } from './views.js';
 

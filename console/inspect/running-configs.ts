@@ -5,7 +5,7 @@ import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 import { allRouters } from '../client/read-routers.js';
 import { allRunningConfigs } from '../client/read-running.js';
-import { getEntity } from '../model/read.js';
+import { getEntity } from '../client/read-entities.js';
 import { formatTime } from '../presentation/format.js';
 import {
   lackedPosition,

@@ -31,7 +31,7 @@ import {
   showOnly,
   unchangedOf,
 } from './file-plan.js';
-import { readWhole } from './read.js';
+import { readWhole } from '../client/read-entities.js';
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
 /** Maximum number of steps that `apply` lists. If it asks for confirmation, it lists all steps. */

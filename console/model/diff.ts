@@ -27,7 +27,7 @@ import {
   showOnly,
   wantedModel,
 } from './file-plan.js';
-import { readWhole } from './read.js';
+import { readWhole } from '../client/read-entities.js';
 
 export async function diffFiles(
   context: CommandContext,

@@ -4,7 +4,7 @@ import { formatPosition } from '../../messaging/wire/position.js';
 import { withFiles } from '../contents/views.js';
 import { type CommandContext, inTarget } from '../terminal/context.js';
 import type { Write } from '../write/run.js';
-import type { Written } from './read.js';
+import type { Written } from '../client/read-entities.js';
 
 export function oneByOne<Item>(
   context: CommandContext,

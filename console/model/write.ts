@@ -38,7 +38,7 @@ import { runUpdates, stagingOfEdits } from './edits.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './input.js';
 import { oneByOne } from './one-by-one.js';
 import { configTypeOf, type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
-import { getEntity, kinds, type Written } from './read.js';
+import { getEntity, kinds, type Written } from '../client/read-entities.js';
 
 export interface WriteSettings extends ClientSettings, WaitSettings {
   readonly yes: boolean;

@@ -10,7 +10,7 @@ import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { namesProblem } from '../../contents/file-names.js';
+import { namesProblem } from '../../../messaging/contents/file-names.js';
 import { addBlock } from '../../contents/known.js';
 import { inlineBytesMax } from '../../contents/stored-form.js';
 import {

@@ -7,7 +7,7 @@ import { innerTarget } from '../../../messaging/contents/links.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { formatCount } from '../../../messaging/util/words.js';
-import { folderDepthMax } from '../../contents/file-names.js';
+import { folderDepthMax } from '../../../messaging/contents/file-names.js';
 import { type GitStatus, refuseGap } from './git-status.js';
 
 /** Git's own files, and the copies behind the links of a mounted ConfigMap. They are never delivered. */

@@ -81,7 +81,7 @@ const loadsController = {
     'console/cli/commands/controller/recover.ts',
     'console/cli/commands/operations/restore.ts',
     'console/model-files/formats/snapshot-file.ts',
-    'console/model/read.ts',
+    'console/client/read-entities.ts',
     'console/operations/save-snapshot.ts',
   ],
   folders: ['node', 'console/data-directory'],

@@ -3,7 +3,7 @@
 import { leafRoutersMax } from '../../../console/auth/operator/leaf.js';
 import { revocationsMax } from '../../../console/auth/operator/revocations.js';
 import { votersMax } from '../../../console/auth/plan-file.js';
-import { folderDepthMax } from '../../../console/contents/file-names.js';
+import { folderDepthMax } from '../../../messaging/contents/file-names.js';
 import { pastBytesMax, pastEventsMax } from '../../../console/inspect/events.js';
 import * as shown from '../../../console/tui/state/limits.js';
 import { routerLimits } from '../../../messaging/clients/router/limits.js';

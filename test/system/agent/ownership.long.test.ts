@@ -7,7 +7,7 @@ import test from 'ava';
 import { attributesWarning, copyAttributes } from '../../../console/agent/attributes.js';
 import { sha256Of } from '../../../console/agent/file-version.js';
 import { Agent } from '../../../console/agent/index.js';
-import { isSpareFolder } from '../../../console/contents/file-names.js';
+import { isSpareFolder } from '../../../messaging/contents/file-names.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import type { RouterClient } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

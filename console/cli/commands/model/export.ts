@@ -12,7 +12,7 @@ import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { loadAllFiles } from '../../../contents/download.js';
 import { plainFormOf } from '../../../contents/stored-form.js';
-import { readWhole } from '../../../model/read.js';
+import { readWhole } from '../../../client/read-entities.js';
 import { type ExportSyntax, exportOf, writeExport } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';

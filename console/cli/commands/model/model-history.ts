@@ -10,7 +10,7 @@ import { changeNameSchema, type PastChange } from '../../../../messaging/wire/sc
 import { loadPastFiles } from '../../../contents/past-files.js';
 import { withFiles } from '../../../contents/views.js';
 import { anyText, integer, path, text } from '../../../formats/value-schemas.js';
-import { findChange, type HistorySource, readHistory, withSnapshotHistory } from '../../../model/read.js';
+import { findChange, type HistorySource, readHistory, withSnapshotHistory } from '../../../client/read-entities.js';
 import { undoChange } from '../../../model/undo.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';

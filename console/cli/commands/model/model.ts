@@ -9,7 +9,7 @@ import { loadAllFiles } from '../../../contents/download.js';
 import { withFiles } from '../../../contents/views.js';
 import { didYouMean } from '../../../formats/suggest.js';
 import { integer } from '../../../formats/value-schemas.js';
-import { getEntity, isKnownKind, kinds, listAll } from '../../../model/read.js';
+import { getEntity, isKnownKind, kinds, listAll } from '../../../client/read-entities.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';

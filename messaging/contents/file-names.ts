@@ -1,10 +1,10 @@
 /** The rules for the names in a delivered folder, which `!folder` and the agent share. Pure. */
 
-import { folderFilesMax } from '../../messaging/contents/blocks.js';
-import { visibleLine } from '../../messaging/util/escapes.js';
-import { cached } from '../../messaging/util/memoize.js';
-import { formatCount } from '../../messaging/util/words.js';
-import { shortened } from '../../messaging/wire/kinds/document.js';
+import { folderFilesMax } from './blocks.js';
+import { visibleLine } from '../util/escapes.js';
+import { cached } from '../util/memoize.js';
+import { formatCount } from '../util/words.js';
+import { shortened } from '../wire/kinds/document.js';
 
 /** The number of names in a path, including that of the file. */
 export const folderDepthMax = 32;
