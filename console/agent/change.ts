@@ -3,13 +3,13 @@ import assert from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { blame } from '../../messaging/clients/router/config/blame.js';
 import { changedKeysByType, keysByType } from '../../messaging/clients/router/config/data-by-type.js';
-import type { ApplyRule } from '../agent-rules/rule.js';
 import { abortAfter, CommandError, endingOf, type RuleCommands } from './commands.js';
 import { checkDraft, type Draft, draftOf } from './draft.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
 import { hasOtherContents } from './file-version.js';
 import type { Call, Probe, Program } from './program.js';
 import type { SavedSet } from './record.js';
+import type { ApplyRule } from './rules/rule.js';
 import type { SiteFiles } from './site-files.js';
 
 export interface RuleParts {

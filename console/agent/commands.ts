@@ -16,8 +16,6 @@ import { keysIn } from '../../messaging/util/masks.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { CommandName } from '../../messaging/wire/schemas/inspection.js';
 import type { ApplyStep } from '../../messaging/wire/schemas/rollout.js';
-import { fileOfField } from '../agent-rules/field.js';
-import { type ApplyRule, checkPathsOf, defaultTimeoutMs, type FileRule } from '../agent-rules/rule.js';
 import { CommandLog } from './command-log.js';
 import { contentsOf, type DeliveredFile, type Delivery, deliveryOf, modeOf, withExecute } from './delivery.js';
 import { FileNotes } from './file-notes.js';
@@ -29,6 +27,8 @@ import { checkFileRule, type Owner, ownerOf } from './machine-check.js';
 import { withoutPrivateText } from './private-text.js';
 import { findNamespace, withRealPaths } from './real-paths.js';
 import type { SavedSet } from './record.js';
+import { fileOfField } from './rules/field.js';
+import { type ApplyRule, checkPathsOf, defaultTimeoutMs, type FileRule } from './rules/rule.js';
 import {
   type Ending,
   endingText,

@@ -16,9 +16,9 @@ import { type Blocks, noBlocks } from '../../messaging/contents/read.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
-import { type ApplyRule, typesOf } from '../agent-rules/rule.js';
-import { signedRulesIn } from '../agent-rules/rules-config.js';
 import { ruleChanges } from './rule-changes.js';
+import { type ApplyRule, typesOf } from './rules/rule.js';
+import { signedRulesIn } from './rules/rules-config.js';
 import { chargedIn, harmIn, type RulesTrial, trialOf, type WatchedProgram } from './rules-probation.js';
 import {
   idOfRules,

@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { StepError } from '../../messaging/clients/router/config/config-handler.js';
-import { type Blocks, readFile } from '../../messaging/contents/read.js';
-import { type DeliveredEntry, entriesOfField } from '../agent-rules/field.js';
-import type { ApplyRule } from '../agent-rules/rule.js';
 import { caseCollision } from '../../messaging/contents/file-names.js';
+import { type Blocks, readFile } from '../../messaging/contents/read.js';
 import { type FileSet, type FileVersion, realPathOf, sha256Of } from './file-version.js';
 import { ignoresCase } from './folder.js';
 import { linkProblem } from './link-rule.js';
+import { type DeliveredEntry, entriesOfField } from './rules/field.js';
+import type { ApplyRule } from './rules/rule.js';
 
 export type DeliveredFile = Exclude<DeliveredEntry, { type: 'folder' }>;
 

@@ -3,11 +3,11 @@ import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes.js';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { type ApplyRules, scopeOf } from '../agent-rules/rule.js';
 import type { RuleContext } from './commands.js';
 import { followRename } from './handover.js';
 import { leftBehind } from './left-behind.js';
 import { readRecord } from './record.js';
+import { type ApplyRules, scopeOf } from './rules/rule.js';
 import { SiteFiles } from './site-files.js';
 
 /** The originals of a rule that is gone become ordinary files, which the log names. Its other files stay. Never rejects. */

@@ -14,11 +14,11 @@ import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes
 import { tryOr } from '../../messaging/util/try-or.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import type { Inspection } from '../../messaging/wire/schemas/inspection.js';
-import { type ApplyRules, rulesNeedingRealPaths } from '../agent-rules/rule.js';
 import { attributesWarning } from './attributes.js';
 import { DeliveredRules } from './delivered-rules.js';
 import { bounded, type RecentLog } from './inspection.js';
 import { findNamespace } from './real-paths.js';
+import { type ApplyRules, rulesNeedingRealPaths } from './rules/rule.js';
 import { localSetOf, type SiteRules, startingRules, type Verified } from './rules-record.js';
 import { type AgentOptions, RunningRules } from './running-rules.js';
 

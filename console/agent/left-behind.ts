@@ -2,8 +2,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { tryOr } from '../../messaging/util/try-or.js';
-import { type ApplyRules, claimsOf, scopeOf } from '../agent-rules/rule.js';
 import { realPathOf } from './file-version.js';
+import { type ApplyRules, claimsOf, scopeOf } from './rules/rule.js';
 import { SiteFiles } from './site-files.js';
 
 export interface LeftBehind {

@@ -3,8 +3,8 @@ import { dirname, join, resolve } from 'node:path';
 import { innerTarget, typesOf } from '../../messaging/contents/links.js';
 import { visibleLine } from '../../messaging/util/escapes.js';
 import { shortened } from '../../messaging/wire/kinds/document.js';
-import type { DeliveredEntry } from '../agent-rules/field.js';
 import { isBelow } from './folder.js';
+import type { DeliveredEntry } from './rules/field.js';
 
 export interface LinkRule {
   /** The folder as the rule names it, and its real path. */

@@ -5,10 +5,10 @@ import { resolve } from 'node:path';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import type { ApplyRules, FileRule } from '../agent-rules/rule.js';
-import { idOf } from '../deploy/system.js';
+import { idOf } from '../local/programs.js';
 import { type FileVersion, permittedOwner, realPathOf, refuseUnmanageable } from './file-version.js';
 import { isBelow, overlaps } from './folder.js';
+import type { ApplyRules, FileRule } from './rules/rule.js';
 
 /** The ids that a rule sets. */
 export type Owner = Partial<Pick<FileVersion, 'uid' | 'gid'>>;

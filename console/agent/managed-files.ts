@@ -12,13 +12,13 @@ import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { InspectedProgram } from '../../messaging/wire/schemas/inspection.js';
 import type { ReportedRule } from '../../messaging/wire/schemas/rollout.js';
-import { type ApplyRule, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
 import { change, type RuleParts } from './change.js';
 import { CommandError, RuleCommands, type RuleContext } from './commands.js';
 import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
 import { inspectFiles } from './inspect-files.js';
 import { type Call, Program } from './program.js';
 import { mapValues } from './record.js';
+import { type ApplyRule, hashOfRule, scopeOf, typesOf } from './rules/rule.js';
 import { isFirstConfig, SiteFiles } from './site-files.js';
 
 /** The unit opens a folder by mounting it, which does not outlast the folder. */

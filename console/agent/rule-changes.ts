@@ -1,7 +1,7 @@
 /** Compares the rules that an agent runs with the next ones. Pure. */
 import { isDeepStrictEqual } from 'node:util';
-import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf } from '../agent-rules/rule.js';
 import { isBelow, overlaps } from './folder.js';
+import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf } from './rules/rule.js';
 
 interface StartingRule {
   readonly name: string;

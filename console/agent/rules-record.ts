@@ -7,11 +7,11 @@ import { replaceFile } from '../../messaging/files/atomic-file.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import type { ApplyRules } from '../agent-rules/rule.js';
-import { conflictsIn } from '../agent-rules/rule-schema.js';
-import { parseRules, refuseTooManyTypes } from '../agent-rules/rules-config.js';
-import { type SignedRules, verifySignature } from '../agent-rules/signature.js';
 import { checkPaths } from './machine-check.js';
+import type { ApplyRules } from './rules/rule.js';
+import { conflictsIn } from './rules/rule-schema.js';
+import { parseRules, refuseTooManyTypes } from './rules/rules-config.js';
+import { type SignedRules, verifySignature } from './rules/signature.js';
 import { rulesTrialSchema } from './rules-probation.js';
 import type { RuleSet } from './running-rules.js';
 

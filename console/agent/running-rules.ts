@@ -12,7 +12,6 @@ import type { Blocks } from '../../messaging/contents/read.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
-import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from '../agent-rules/rule.js';
 import type { RuleContext } from './commands.js';
 import { testRule } from './dry-run.js';
 import { tidyFormerRules } from './former-rules.js';
@@ -21,6 +20,7 @@ import { ManagedFiles } from './managed-files.js';
 import { type Harm, restorePrograms, tryPrograms } from './program-turns.js';
 import { mapValues, readRecord } from './record.js';
 import { orphanedBy, ruleChanges, strandedBy } from './rule-changes.js';
+import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from './rules/rule.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;

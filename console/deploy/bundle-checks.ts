@@ -6,9 +6,9 @@ import { join, relative } from 'node:path';
 import { makeTemporaryFolder } from '../../messaging/files/work-folder.js';
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { outputOf } from '../local/programs.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
-import { outputOf } from './system.js';
 
 const configName = 'nats-server.conf';
 const testMaxMs = 30_000;

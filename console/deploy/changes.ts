@@ -23,11 +23,12 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { withSettings } from '../formats/yaml/config-edit.js';
+import { idOf, nameOf, outputOf, run, succeeds } from '../local/programs.js';
 import { keepingEdits } from './edited-files.js';
 import { units } from './layout.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
-import { idOf, nameOf, outputOf, run, stopped, succeeds, unitState } from './system.js';
+import { stopped, unitState } from './system.js';
 import { runsAsOtherUser } from './unit-user.js';
 
 export interface Change {

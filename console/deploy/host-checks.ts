@@ -14,6 +14,7 @@ import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import { fileNames, hasLeafPortLines } from '../auth/nats-config.js';
+import { outputOf } from '../local/programs.js';
 import { program } from '../package-paths.js';
 import { ipAddressesOf } from './addresses.js';
 import type { Bundle } from './bundle.js';
@@ -24,7 +25,7 @@ import { nodeProgram, programFindings, reachFindings, systemPrograms } from './p
 import { dataEntries } from './removal.js';
 import type { HostFile } from './services.js';
 import { greetingsAt } from './sightings.js';
-import { outputOf, unitState } from './system.js';
+import { unitState } from './system.js';
 
 /** Checks the prerequisites of all other checks: systemd, root privileges, and programs that a service can run. */
 export function systemFindings(): readonly Finding[] {

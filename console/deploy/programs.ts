@@ -6,8 +6,8 @@ import { fail } from '../../messaging/rules/operations/finding.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
+import { systemFolders } from '../local/programs.js';
 import { packageRoot } from '../package-paths.js';
-import { systemFolders } from './system.js';
 
 function isProgram(file: string): boolean {
   return tryOr(() => {

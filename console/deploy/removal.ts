@@ -6,10 +6,10 @@ import { keepAside } from '../../messaging/files/keep-aside.js';
 import { makeDirectory } from '../../messaging/files/make-directory.js';
 import { mountPoints } from '../../messaging/files/mounts.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { outputOf, run } from '../local/programs.js';
 import { type Change, onFiles, statOf } from './changes.js';
 import { isEdited } from './edited-files.js';
 import * as at from './layout.js';
-import { outputOf, run } from './system.js';
 
 /** The controller stops first, because it needs NATS to transfer its leadership. */
 const units = [at.units.controller, at.units.nats];

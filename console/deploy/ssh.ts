@@ -6,8 +6,8 @@ import type { Writable } from 'node:stream';
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
+import { systemFolders } from '../local/programs.js';
 import { archiveFolder, unitFolder, units } from './layout.js';
-import { systemFolders } from './system.js';
 
 export interface Login {
   readonly user: string;

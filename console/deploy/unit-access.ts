@@ -7,7 +7,7 @@ import { warn } from '../../messaging/rules/operations/finding.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import { outputOf, succeeds } from './system.js';
+import { outputOf, succeeds } from '../local/programs.js';
 import { presentUser, shown } from './unit-user.js';
 
 const identityProperties =

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import type { Account } from '../../messaging/files/service-access.js';
 import { tryOr } from '../../messaging/util/try-or.js';
+import { idOf, outputOf } from '../local/programs.js';
 import { agentDropInName } from './layout.js';
-import { idOf, outputOf } from './system.js';
 
 export interface UnitUser {
   readonly name: string;

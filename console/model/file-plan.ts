@@ -6,7 +6,7 @@ import { namesText } from '../../messaging/rules/rollout/reports.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { entityKey, nameKey } from '../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
-import { rulesConfigType } from '../agent-rules/rules-config.js';
+import { rulesConfigType } from '../agent/rules/rules-config.js';
 import type { WholeModel } from '../client/read-model.js';
 import { loadFiles } from '../contents/download.js';
 import { entityRules } from '../entity-rules.js';

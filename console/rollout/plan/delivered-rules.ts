@@ -12,9 +12,9 @@ import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
 import { byIdOfKind } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import { fileOfField } from '../../agent-rules/field.js';
-import { hashOfRule, pathsOf, typesOf } from '../../agent-rules/rule.js';
-import { parseRules } from '../../agent-rules/rules-config.js';
+import { fileOfField } from '../../agent/rules/field.js';
+import { hashOfRule, pathsOf, typesOf } from '../../agent/rules/rule.js';
+import { parseRules } from '../../agent/rules/rules-config.js';
 import { knownBlocks } from '../../contents/known.js';
 
 export const isRulesConfig = (entity: Pick<Entity, 'kind' | 'spec'>): boolean =>

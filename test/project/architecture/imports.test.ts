@@ -99,6 +99,8 @@ const refused: readonly (readonly [file: string, source: string])[] = [
   ['console/tui/screens/app.tsx', "import { main } from '../../cli/index.js';"],
   ['console/deploy/flows/plan.ts', "import type { Setting } from '../../cli/config/setting.js';"],
   ['console/cli/commands/controller/recover.ts', "import { x } from '../../../data-directory/recover.js';"],
+  ['console/agent/index.ts', "import { idOf } from '../deploy/system.js';"],
+  ['console/agent/index.ts', "import { clean } from '../presentation/text.js';"],
   ['console/loose.ts', ''],
   ['scripts/other.ts', ''],
 ];

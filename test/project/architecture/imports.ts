@@ -50,11 +50,12 @@ const consoleRooms = [
   'package-paths',
   'local',
   'formats',
+  // The agent runs as root on every site, so it gets only the helpers above.
+  'agent',
   'contents',
   'presentation',
   'entity-rules',
   'model-files',
-  'agent-rules',
   'terminal',
   'client',
   'model-access',
@@ -67,7 +68,6 @@ const consoleRooms = [
   'operations',
   'inspect',
   'deploy',
-  'agent',
   'tui',
   'demo',
 ].map((room) => `console/${room}`);

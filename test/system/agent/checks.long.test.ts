@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
 import { ManagedFiles } from '../../../console/agent/managed-files.js';
-import type { ApplyRule } from '../../../console/agent-rules/rule.js';
+import type { ApplyRule } from '../../../console/agent/rules/rule.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { hasRealPaths } from '../../support/namespaces.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -2,8 +2,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import ava, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
-import { hashOfRule } from '../../../console/agent-rules/rule.js';
-import { parseRules } from '../../../console/agent-rules/rules-config.js';
+import { hashOfRule } from '../../../console/agent/rules/rule.js';
+import { parseRules } from '../../../console/agent/rules/rules-config.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import { hasKeygen } from '../../support/signers.js';
 import { drawn } from '../../support/texts.js';

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
-import { rulesConfigType } from '../../../console/agent-rules/rules-config.js';
+import { rulesConfigType } from '../../../console/agent/rules/rules-config.js';
 import { makeAuthority } from '../../../console/auth/certificate.js';
 import { parseEdited, patchOf } from '../../../console/model-files/formats/entity-document.js';
 import type { writeChecks } from '../../../console/write/checks.js';

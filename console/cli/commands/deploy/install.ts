@@ -17,8 +17,9 @@ import {
 import { asHostController } from '../../config/host.js';
 import { resolveSettings } from '../../config/resolve.js';
 import { configKeysOf, type Described } from '../../description/described.js';
+import { agentToInstall } from '../../flags/agent-to-install.js';
 import { acceptDowntimeSetting, reachSetting } from '../../flags/deployment.js';
-import { agentToInstall, givenToken, tokenSettings } from '../../flags/router.js';
+import { givenToken, tokenSettings } from '../../flags/token.js';
 import { type Command, defineCommand, requiredArgument } from '../../framework/command.js';
 import { nodeSettings, refuseUnusable } from '../controller/node.js';
 

@@ -23,7 +23,7 @@ import {
   setting,
   yesSetting,
 } from '../../config/common.js';
-import { givenToken, tokenSettings } from '../../flags/router.js';
+import { givenToken, tokenSettings } from '../../flags/token.js';
 import { defineCommand } from '../../framework/command.js';
 
 export const routerEnrolCommand = defineCommand({

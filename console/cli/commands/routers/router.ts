@@ -98,7 +98,7 @@ export const routerCommand = defineCommand({
       modelAgeMaxMs: given.modelAgeMaxMs,
       keepaliveMs: given.keepaliveMs,
     };
-    const { dryRun, recordPid } = await import('../../../agent/preview.js');
+    const { dryRun, recordPid } = await import('../../../inspect/agent-preview.js');
     const { checkPaths } = await import('../../../agent/machine-check.js');
     const { credsFile, nkeySeedFile, passwordFile, tokenFile, tlsCa, tlsCert, tlsKey } = given;
     const own = [

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import path from 'node:path';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
-import type { ApplyRule, FileRule } from '../../../../console/agent-rules/rule.js';
+import type { ApplyRule, FileRule } from '../../../../console/agent/rules/rule.js';
 import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { eventually } from '../../../support/wait.js';

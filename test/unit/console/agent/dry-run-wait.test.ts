@@ -1,6 +1,6 @@
 /** How long `quorate router --dry-run` waits for the current model. */
 import test from 'ava';
-import { awaitModel } from '../../../../console/agent/preview.js';
+import { awaitModel } from '../../../../console/inspect/agent-preview.js';
 import type { RouterPhase } from '../../../../messaging/index.js';
 
 async function secondsWaited(phaseAt: (seconds: number) => RouterPhase, timeoutMs?: number): Promise<number> {

@@ -6,7 +6,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { checkPaths } from '../../../../console/agent/machine-check.js';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
-import type { ApplyRule } from '../../../../console/agent-rules/rule.js';
+import type { ApplyRule } from '../../../../console/agent/rules/rule.js';
 import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
 import { hasRealPaths } from '../../../support/namespaces.js';
 import { testSeed } from '../../../support/seed.js';

@@ -5,7 +5,7 @@ import test from 'ava';
 import { RuleCommands } from '../../../../console/agent/commands.js';
 import { knownTexts } from '../../../../console/agent/known-texts.js';
 import { withoutPrivateText } from '../../../../console/agent/private-text.js';
-import { rulesSchema } from '../../../../console/agent-rules/rule-schema.js';
+import { rulesSchema } from '../../../../console/agent/rules/rule-schema.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 for (const [title, folderMode, fileMode, text, shown] of [

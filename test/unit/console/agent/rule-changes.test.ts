@@ -1,7 +1,7 @@
 import test from 'ava';
 import * as fc from 'fast-check';
 import { orphanedBy, ruleChanges, strandedBy } from '../../../../console/agent/rule-changes.js';
-import { rulesSchema } from '../../../../console/agent-rules/rule-schema.js';
+import { rulesSchema } from '../../../../console/agent/rules/rule-schema.js';
 import { drawn } from '../../../support/texts.js';
 
 const rule = (file: string, more = {}) => ({ file: `/etc/${file}`, reload: 'true', ...more });

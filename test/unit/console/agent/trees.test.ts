@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
-import type { ApplyRule } from '../../../../console/agent-rules/rule.js';
+import type { ApplyRule } from '../../../../console/agent/rules/rule.js';
 import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
 import { verifiedBlocks } from '../../../../messaging/contents/read.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';

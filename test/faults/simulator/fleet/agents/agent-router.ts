@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Agent } from '../../../../../console/agent/index.js';
+import type { ApplyRule } from '../../../../../console/agent/rules/rule.js';
 import type { Shell } from '../../../../../console/agent/shell.js';
-import type { ApplyRule } from '../../../../../console/agent-rules/rule.js';
 import type { RouterClient } from '../../../../../messaging/clients/router/client.js';
 import { RouterProcess } from '../router-process.js';
 import type { Site } from '../site.js';

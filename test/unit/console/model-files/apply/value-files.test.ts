@@ -3,7 +3,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { fileOfField } from '../../../../../console/agent-rules/field.js';
+import { fileOfField } from '../../../../../console/agent/rules/field.js';
 import { applySetting } from '../../../../../console/cli/flags/router.js';
 import { knownBlocks } from '../../../../../console/contents/known.js';
 import { inlineBytesMax } from '../../../../../console/contents/stored-form.js';

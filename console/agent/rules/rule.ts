@@ -1,5 +1,5 @@
-import type { ConfigTypes } from '../../messaging/clients/router/config/effective-config.js';
-import { dataHashOf } from '../../messaging/wire/kinds/config.js';
+import type { ConfigTypes } from '../../../messaging/clients/router/config/effective-config.js';
+import { dataHashOf } from '../../../messaging/wire/kinds/config.js';
 
 export interface FileRule {
   /** An absolute path. */

@@ -1,12 +1,12 @@
 /** Finds the file, or the files, that the `field` of a rule names. */
-import { StepError } from '../../messaging/clients/router/config/config-handler.js';
-import type { ConfigTypes } from '../../messaging/clients/router/config/effective-config.js';
-import { type FolderEntry, isFileEntry } from '../../messaging/contents/blocks.js';
-import { followLinks } from '../../messaging/contents/links.js';
-import { type Blocks, readFile, readFolder } from '../../messaging/contents/read.js';
-import { asReference, referenceValue } from '../../messaging/contents/references.js';
-import { isJsonMap, shortened } from '../../messaging/wire/kinds/document.js';
-import { namesProblem } from '../../messaging/contents/file-names.js';
+import { StepError } from '../../../messaging/clients/router/config/config-handler.js';
+import type { ConfigTypes } from '../../../messaging/clients/router/config/effective-config.js';
+import { type FolderEntry, isFileEntry } from '../../../messaging/contents/blocks.js';
+import { namesProblem } from '../../../messaging/contents/file-names.js';
+import { followLinks } from '../../../messaging/contents/links.js';
+import { type Blocks, readFile, readFolder } from '../../../messaging/contents/read.js';
+import { asReference, referenceValue } from '../../../messaging/contents/references.js';
+import { isJsonMap, shortened } from '../../../messaging/wire/kinds/document.js';
 
 /** Plain data says nothing about whether a file is executable. */
 export type DeliveredEntry =

@@ -3,10 +3,10 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import * as fc from 'fast-check';
-import { verifySignature } from '../../../../console/agent-rules/signature.js';
-import { hasKeygen, newSigner } from '../../../support/signers.js';
-import { temporaryDirectory } from '../../../support/temporary-directory.js';
-import { drawn } from '../../../support/texts.js';
+import { verifySignature } from '../../../../../console/agent/rules/signature.js';
+import { hasKeygen, newSigner } from '../../../../support/signers.js';
+import { temporaryDirectory } from '../../../../support/temporary-directory.js';
+import { drawn } from '../../../../support/texts.js';
 
 const test = hasKeygen ? ava.serial : ava.skip;
 const rules = Buffer.from('router: { apply: {} }\n');

@@ -1,16 +1,16 @@
 /** Says what `quorate deploy router` must know about the rules that it installs. */
 import { join } from 'node:path';
-import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from '../agent-rules/rule.js';
+import { RuleCommands, succeeds } from '../agent/commands.js';
+import { targetOf } from '../agent/file-version.js';
+import { leftBehind } from '../agent/left-behind.js';
+import { checkFileRule, checkPaths } from '../agent/machine-check.js';
+import { findNamespace } from '../agent/real-paths.js';
+import { readRecord } from '../agent/record.js';
+import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from '../agent/rules/rule.js';
+import { startingRules } from '../agent/rules-record.js';
 import { configuredRouter } from '../auth/router-config.js';
-import type { AgentInstallation, AgentProgram } from '../deploy/agent-unit.js';
-import { hostConfigPaths, routerFolder, signersFile } from '../deploy/layout.js';
-import { RuleCommands, succeeds } from './commands.js';
-import { targetOf } from './file-version.js';
-import { leftBehind } from './left-behind.js';
-import { checkFileRule, checkPaths } from './machine-check.js';
-import { findNamespace } from './real-paths.js';
-import { readRecord } from './record.js';
-import { startingRules } from './rules-record.js';
+import type { AgentInstallation, AgentProgram } from './agent-unit.js';
+import { hostConfigPaths, routerFolder, signersFile } from './layout.js';
 
 /**
  * Covers the delivered rules that the agent runs, too. `problem` says why it would no longer run them.

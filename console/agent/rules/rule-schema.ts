@@ -2,10 +2,10 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { rulesType } from '../../messaging/wire/kinds/config.js';
-import { entityIdSchema } from '../../messaging/wire/schemas/model.js';
-import { didYouMean } from '../formats/suggest.js';
-import { choice, durationMs, list, path, text } from '../formats/value-schemas.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
+import { entityIdSchema } from '../../../messaging/wire/schemas/model.js';
+import { didYouMean } from '../../formats/suggest.js';
+import { choice, durationMs, list, path, text } from '../../formats/value-schemas.js';
 import { type ApplyRules, defaultTimeoutMs, type FileRule } from './rule.js';
 
 const hourMs = 3_600_000;

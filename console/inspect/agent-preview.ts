@@ -16,15 +16,15 @@ import { type PollClock, pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { formatPosition } from '../../messaging/wire/position.js';
-import { claimsOf } from '../agent-rules/rule.js';
-import { signedRulesIn } from '../agent-rules/rules-config.js';
+import { attributesWarning } from '../agent/attributes.js';
+import { previewRule, type RulePreview } from '../agent/dry-run.js';
+import { leftBehind } from '../agent/left-behind.js';
+import { claimsOf } from '../agent/rules/rule.js';
+import { signedRulesIn } from '../agent/rules/rules-config.js';
+import { readRulesRecord, ruleSetOf, type SiteRules } from '../agent/rules-record.js';
 import { commandLineOf } from '../local/command-line.js';
 import { clean } from '../presentation/text.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
-import { attributesWarning } from './attributes.js';
-import { previewRule, type RulePreview } from './dry-run.js';
-import { leftBehind } from './left-behind.js';
-import { readRulesRecord, ruleSetOf, type SiteRules } from './rules-record.js';
 
 type Model = Pick<ModelView, 'get' | 'position'>;
 

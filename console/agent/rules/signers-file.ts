@@ -1,5 +1,5 @@
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 
 /** Principals, any options, and a public key. ssh-keygen skips a line that it cannot read, so it would only show in a rejection. */
 const signerLine = /^\s*("[^"]+"|\S+)\s+(.*\s)?(ssh|ecdsa|sk)-\S+\s+AAAA\S+/;

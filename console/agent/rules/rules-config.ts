@@ -1,12 +1,12 @@
 /** The config that delivers rules: its type, and the way from its data to the rules. */
-import type { Blocks } from '../../messaging/contents/read.js';
-import { decodeText } from '../../messaging/files/text-file.js';
-import { plainWords } from '../../messaging/util/schema-problem.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { rulesType } from '../../messaging/wire/kinds/config.js';
-import { isJsonMap } from '../../messaging/wire/kinds/document.js';
-import { configTypesReportedMax } from '../../messaging/wire/schemas/rollout.js';
-import { type ConfigFile, parseConfigFile } from '../formats/yaml/config-file.js';
+import type { Blocks } from '../../../messaging/contents/read.js';
+import { decodeText } from '../../../messaging/files/text-file.js';
+import { plainWords } from '../../../messaging/util/schema-problem.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { rulesType } from '../../../messaging/wire/kinds/config.js';
+import { isJsonMap } from '../../../messaging/wire/kinds/document.js';
+import { configTypesReportedMax } from '../../../messaging/wire/schemas/rollout.js';
+import { type ConfigFile, parseConfigFile } from '../../formats/yaml/config-file.js';
 import { fileOfField } from './field.js';
 import { type ApplyRules, typesOf } from './rule.js';
 import { rulesSchema } from './rule-schema.js';

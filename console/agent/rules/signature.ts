@@ -1,7 +1,7 @@
 /** Verifies the signature of delivered rules with OpenSSH's `ssh-keygen`, as git does for a signed commit. */
 import { execFile } from 'node:child_process';
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
 
 export interface SignedRules {
   readonly rules: Buffer;
