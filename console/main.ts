@@ -8,7 +8,7 @@ import { bundleOf } from './local/bundles.js';
 import { restartWithHeapOptions } from './local/heap-options.js';
 import { isSupported } from './local/runtime.js';
 import { otherOwnerOf, userFolder } from './local/user-folders.js';
-import { importsLargeExport } from './model-files/formats/large-export.js';
+import { importsLargeExport } from './model-files/large-export.js';
 
 const compiledCodeKeptMs = 30 * 24 * 3_600_000;
 

@@ -9,6 +9,7 @@ import { gateText } from '../../messaging/rules/health/word/version-reasons.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
+import { rolloutCommand } from '../change/rollout/flows/follow.js';
 import { shellLines } from '../presentation/aimed-commands.js';
 import { pickColumns } from '../presentation/columns/column.js';
 import { memberColumns } from '../presentation/columns/members.js';
@@ -17,7 +18,6 @@ import { rejectingRouters, servingStatus, withRouterReasons } from '../presentat
 import { policyNote } from '../presentation/stages.js';
 import { cells, wrap } from '../presentation/text.js';
 import { glyphs } from '../presentation/tones.js';
-import { rolloutCommand } from '../rollout/flows/follow.js';
 import { type ClusterView, newestOperations } from '../session/cluster-view.js';
 import { type CommandContext, followUp } from '../terminal/context.js';
 import { markedLines } from '../terminal/operation-lines.js';

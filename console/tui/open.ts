@@ -1,7 +1,7 @@
 /** Opens the console. The screens are loaded only then, so that other commands start fast. */
 
 import { softwareVersion } from '../../messaging/version.js';
-import type { StageFlags } from '../rollout/plan/stage-flags.js';
+import type { StageFlags } from '../change/rollout/plan/stage-flags.js';
 import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
 import type { ConsoleOptions } from './screens/app.js';

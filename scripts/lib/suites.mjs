@@ -78,7 +78,7 @@ export const gate = {
     'system/membership/membership.long.test.ts',
     'system/recovery/recover.long.test.ts',
     'system/security/permissions.long.test.ts',
-    // Each check of `console/write`, with each command and dialog.
+    // Each check of `console/change/write`, with each command and dialog.
     'system/security/write-checks.long.test.ts',
     'system/rollouts/stages.long.test.ts',
   ],

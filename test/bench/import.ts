@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import path from 'node:path';
-import { makeExport, writeExport } from '../../console/model-files/formats/export-file.js';
+import { makeExport, writeExport } from '../../console/model-files/export-file.js';
 import type { Entity } from '../../messaging/index.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';

@@ -6,8 +6,8 @@ import { exactDuration } from '../../../messaging/util/words.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
+import { waitDefaultMs } from '../../change/rollout/flows/wait.js';
 import { durationMs, integer, text } from '../../formats/value-schemas.js';
-import { waitDefaultMs } from '../../rollout/flows/wait.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
 import { onOff, type SettingTable } from '../config/setting.js';
 

@@ -161,7 +161,7 @@ function firstHeard(shell: Shell, waitMs: number): Promise<void> {
 async function exportModel({ client, cluster, version = '' }: ConsoleOptions, fileName: string): Promise<string> {
   const [{ readModel }, { exportOf, writeExport }] = await Promise.all([
     import('../../client/read-model.js'),
-    import('../../model-files/formats/export-file.js'),
+    import('../../model-files/export-file.js'),
   ]);
   const made = exportOf(await readModel({ client, kinds: [] }), cluster, version);
   return saveFile(fileName, [...writeExport(made, 'json')].join(''));

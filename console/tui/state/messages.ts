@@ -10,9 +10,9 @@ import type { QuorateEvent } from '../../../messaging/wire/schemas/events.js';
 import type { Beginning, ConfirmedPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { EntityDocument } from '../../model-files/formats/entity-document.js';
+import type { EntityWrite, PreparedEdit, Reach, SettledEdit, StagedEdit } from '../../change/write/dialogs.js';
+import type { EntityDocument } from '../../model-files/entity-document.js';
 import type { FoundAccess } from '../../presentation/access.js';
-import type { EntityWrite, PreparedEdit, Reach, SettledEdit, StagedEdit } from '../../write/dialogs.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';
 

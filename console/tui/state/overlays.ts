@@ -7,10 +7,10 @@ import type { ApiResult, SnapshotView } from '../../../messaging/wire/schemas/ap
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { OperationParameters, ParametersView } from '../../../messaging/wire/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import type { Conflict } from '../../model-files/apply/merge-edit.js';
-import type { EntityDocument } from '../../model-files/formats/entity-document.js';
+import type { Conflict } from '../../change/input/apply/merge-edit.js';
+import type { CheckedUndo, PreparedEdit, Reach } from '../../change/write/dialogs.js';
+import type { EntityDocument } from '../../model-files/entity-document.js';
 import type { RetryCheck } from '../../presentation/retry-checks.js';
-import type { CheckedUndo, PreparedEdit, Reach } from '../../write/dialogs.js';
 import type { TextInput } from './input/text-input.js';
 
 /** Name of a snapshot, and the controller that holds it. Without a controller, the name is a path on this machine. */

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { parseFile, readExport } from '../../../console/model-files/formats/export-file.js';
+import { parseFile, readExport } from '../../../console/model-files/export-file.js';
 import { byText } from '../../../messaging/util/words.js';
 import { steadyLeader } from '../../support/cluster.js';
 import { isRefusedByCheck, type RunningProcess, tailOf } from '../../support/process.js';

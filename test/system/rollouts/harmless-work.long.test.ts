@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import { checkUndo, driveDetached, prepareEdit, startPrepared } from '../../../console/write/dialogs.js';
+import { checkUndo, driveDetached, prepareEdit, startPrepared } from '../../../console/change/write/dialogs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';

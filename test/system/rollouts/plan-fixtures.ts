@@ -1,9 +1,9 @@
 /** Small fleets and their changes, for the planner of stages. */
 
-import type { Step } from '../../../console/model-access/step.js';
+import type { Step } from '../../../console/change/reconcile/step.js';
+import type { UnfinishedRollout } from '../../../console/change/rollout/drive/unfinished.js';
+import { plannedWriteOf } from '../../../console/change/rollout/plan/in-the-way.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
-import type { UnfinishedRollout } from '../../../console/rollout/drive/unfinished.js';
-import { plannedWriteOf } from '../../../console/rollout/plan/in-the-way.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';

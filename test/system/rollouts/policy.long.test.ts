@@ -1,5 +1,5 @@
 import test from 'ava';
-import { checkWrite } from '../../../console/write/dialogs.js';
+import { checkWrite } from '../../../console/change/write/dialogs.js';
 import { callQuorate, productDefaults, quorateOn } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';

@@ -4,7 +4,7 @@
  */
 
 import test from 'ava';
-import { planWithinPolicy } from '../../../console/rollout/plan/policy.js';
+import { planWithinPolicy } from '../../../console/change/rollout/plan/policy.js';
 import { healthOfRules } from '../../../messaging/clients/router/config/rule-health.js';
 import { readReport } from '../../../messaging/rules/rollout/programs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';

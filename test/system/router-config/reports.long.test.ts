@@ -5,7 +5,7 @@ import {
   refuseUndoneRequest,
   type WaitSettings,
   waitForRouters,
-} from '../../../console/rollout/flows/wait.js';
+} from '../../../console/change/rollout/flows/wait.js';
 import { Output } from '../../../console/terminal/output.js';
 import {
   type ApplyHandler,

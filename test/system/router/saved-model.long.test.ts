@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { parseFile, readExport } from '../../../console/model-files/formats/export-file.js';
+import { parseFile, readExport } from '../../../console/model-files/export-file.js';
 import { readModelFile } from '../../../messaging/clients/router/disk/model-file.js';
 import { ModelSaver } from '../../../messaging/clients/router/disk/model-saver.js';
 import { realClock } from '../../../messaging/clients/router/index.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
-import { entityYaml, parseDocuments, patchOf } from '../../../console/model-files/formats/entity-document.js';
+import { entityYaml, parseDocuments, patchOf } from '../../../console/model-files/entity-document.js';
 import { fieldChanges, inDetail } from '../../../console/presentation/field-changes.js';
 import { connectRouter, type Entity, type RouterClient } from '../../../messaging/index.js';
 import { patched } from '../../../messaging/rules/model/patch.js';

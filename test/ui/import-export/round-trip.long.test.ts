@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import type { ExportHead } from '../../../console/model-files/formats/export-file.js';
+import type { ExportHead } from '../../../console/model-files/export-file.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type FinishedProcess, startQuorate } from '../../support/process.js';

@@ -2,11 +2,11 @@
 
 import * as z from 'zod';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { applyFiles } from '../../../change/flows/apply.js';
+import { diffFiles } from '../../../change/flows/diff.js';
+import { importFiles } from '../../../change/flows/import.js';
 import { anyText, path, text } from '../../../formats/value-schemas.js';
-import { applyFiles } from '../../../model/apply.js';
-import { diffFiles } from '../../../model/diff.js';
-import { importFiles } from '../../../model/import.js';
-import { applySetTag } from '../../../model-files/formats/key-tags.js';
+import { applySetTag } from '../../../model-files/key-tags.js';
 import {
   clientSettings,
   dryRunSetting,

@@ -1,8 +1,8 @@
 /** `quorate model create|update|edit|delete`: changes the entities of the model. */
 
 import { entityIdSchema, entityNameSchema } from '../../../../messaging/wire/schemas/model.js';
+import { createEntities, deleteEntity, editEntity, updateEntities } from '../../../change/flows/write.js';
 import { anyText, integer, text } from '../../../formats/value-schemas.js';
-import { createEntities, deleteEntity, editEntity, updateEntities } from '../../../model/write.js';
 import { replanning } from '../../../terminal/confirm.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { repeated, type SettingTable } from '../../config/setting.js';

@@ -5,12 +5,12 @@ import { entityCountsOf } from '../../../../messaging/rules/health/judge/members
 import { parseSelector } from '../../../../messaging/rules/model/selector.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { getEntity, isKnownKind, kinds, listAll } from '../../../client/read-entities.js';
 import { loadAllFiles } from '../../../contents/download.js';
 import { withFiles } from '../../../contents/views.js';
 import { didYouMean } from '../../../formats/suggest.js';
 import { integer } from '../../../formats/value-schemas.js';
-import { getEntity, isKnownKind, kinds, listAll } from '../../../client/read-entities.js';
-import { entityYaml } from '../../../model-files/formats/entity-document.js';
+import { entityYaml } from '../../../model-files/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';

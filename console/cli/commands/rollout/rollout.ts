@@ -1,14 +1,14 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 
-import { anyText } from '../../../formats/value-schemas.js';
 import {
   abortAndFollow,
   confirmAndPromote,
   showRollouts,
   unfinished,
   watchRollout,
-} from '../../../rollout/flows/control.js';
-import { continueRollout, judgeRollout, printCompleted } from '../../../rollout/flows/follow.js';
+} from '../../../change/rollout/flows/control.js';
+import { continueRollout, judgeRollout, printCompleted } from '../../../change/rollout/flows/follow.js';
+import { anyText } from '../../../formats/value-schemas.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { driveSettings, nowSetting, waitSettings } from '../../flags/rollout.js';
 import { always, argument, defineGroup, defineSessionCommand } from '../../framework/command.js';

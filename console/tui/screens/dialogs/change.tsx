@@ -1,15 +1,15 @@
 import { hasLines, isTextChange, lineDiff } from '../../../../messaging/rules/model/line-diff.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { withMasks } from '../../../../messaging/util/masks.js';
+import type { Conflict } from '../../../change/input/apply/merge-edit.js';
+import type { Reach } from '../../../change/write/dialogs.js';
 import { withEditableFiles, withFiles } from '../../../contents/views.js';
-import type { Conflict } from '../../../model-files/apply/merge-edit.js';
-import { entityYaml } from '../../../model-files/formats/entity-document.js';
+import { entityYaml } from '../../../model-files/entity-document.js';
 import { type FieldChange, fieldChanges, shownChanges } from '../../../presentation/field-changes.js';
 import { capital, formatCount, plural } from '../../../presentation/format.js';
 import { shownValue } from '../../../presentation/past-changes.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { textLines } from '../../../presentation/yaml.js';
-import type { Reach } from '../../../write/dialogs.js';
 import { confirmationOf, nameOf } from '../../state/actions/change.js';
 import { offersStages } from '../../state/actions/stages.js';
 import type { ChangeOverlay } from '../../state/overlays.js';

@@ -1,10 +1,10 @@
 /** The dialog that starts, continues, completes or aborts a staged rollout. */
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { planLines } from '../../../change/rollout/plan/plan-text.js';
 import { plural } from '../../../presentation/format.js';
 import { changeText, undoWarnings } from '../../../presentation/past-changes.js';
 import { stageText } from '../../../presentation/stages.js';
 import { glyphs } from '../../../presentation/tones.js';
-import { planLines } from '../../../rollout/plan/plan-text.js';
 import { formOf } from '../../state/actions/stage-form.js';
 import { stagesConfirmation } from '../../state/actions/stages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../../state/overlays.js';

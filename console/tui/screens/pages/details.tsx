@@ -9,7 +9,7 @@ import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { withFiles } from '../../../contents/views.js';
-import { entityYaml } from '../../../model-files/formats/entity-document.js';
+import { entityYaml } from '../../../model-files/entity-document.js';
 import { aimedText } from '../../../presentation/aimed-commands.js';
 import { memberState } from '../../../presentation/columns/members.js';
 import {

@@ -9,14 +9,14 @@ import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/conn
 import { currentMoment } from '../../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
+import { checkEdit, driveDetached, type Planning, prepareEdit, startPrepared } from '../../../change/write/dialogs.js';
+import { authorOf } from '../../../change/write/intent.js';
 import type { SessionClient } from '../../../client/leader-search/search.js';
 import { homeFolder } from '../../../local/user-folders.js';
 import { retry } from '../../../operations/retry-routers.js';
 import { readLocal, upload } from '../../../operations/snapshot-upload.js';
 import { accessOf } from '../../../session/access.js';
 import { loginRefusalOf } from '../../../session/cluster-view.js';
-import { checkEdit, driveDetached, type Planning, prepareEdit, startPrepared } from '../../../write/dialogs.js';
-import { authorOf } from '../../../write/intent.js';
 import type { Clusters, OwnCluster } from '../../state/clusters.js';
 import { preparingOf } from '../../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../../state/limits.js';

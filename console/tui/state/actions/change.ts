@@ -8,14 +8,14 @@ import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.
 import { patched } from '../../../../messaging/rules/model/patch.js';
 import { toQuorateError, type WireError } from '../../../../messaging/wire/errors.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import { mergeEdit } from '../../../change/input/apply/merge-edit.js';
+import type { EntityWrite } from '../../../change/write/dialogs.js';
 import { withEditableFiles } from '../../../contents/views.js';
-import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
-import { type EntityDocument, entityYaml, parseEdited, patchOf } from '../../../model-files/formats/entity-document.js';
-import { isYamlBoolean } from '../../../model-files/formats/unquoted.js';
+import { type EntityDocument, entityYaml, parseEdited, patchOf } from '../../../model-files/entity-document.js';
+import { isYamlBoolean } from '../../../model-files/unquoted.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { editedTextName, editFileName, withErrorNote, withoutErrorNote } from '../../../presentation/kept-edit.js';
-import type { EntityWrite } from '../../../write/dialogs.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';

@@ -4,13 +4,13 @@ import { promotionRefusal } from '../../../../messaging/rules/rollout/report-ver
 import { builtInStages, defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import type { Reach } from '../../../change/write/dialogs.js';
 import { withEditableFiles } from '../../../contents/views.js';
-import { patchOf } from '../../../model-files/formats/entity-document.js';
+import { patchOf } from '../../../model-files/entity-document.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { servingStatus } from '../../../presentation/rejections.js';
 import { causeText, indirectHarmWarnings, sparedText, undoneText } from '../../../presentation/stages.js';
-import type { Reach } from '../../../write/dialogs.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
 import { flash, flashed, goTo, unconfirmed } from '../input/navigation.js';

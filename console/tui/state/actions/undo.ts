@@ -1,9 +1,9 @@
 import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import type { CheckedUndo } from '../../../change/write/dialogs.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
-import type { CheckedUndo } from '../../../write/dialogs.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { inDialog } from '../input/moves.js';

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { mergeSaved, readSaved } from '../../../../console/model-files/import/merge-saved.js';
+import { mergeSaved, readSaved } from '../../../../console/change/input/import/merge-saved.js';
 import { draftOf } from './clients.js';
 import type { Episode, Fleet } from './fleet.js';
 import { Machine } from './machine.js';

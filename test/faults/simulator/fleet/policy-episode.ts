@@ -4,9 +4,9 @@
  * rollout has that allowance for itself.
  */
 
-import { startRollout } from '../../../../console/rollout/drive/start.js';
-import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/plan/edit-plan.js';
-import { planStages } from '../../../../console/rollout/plan/stage-plan.js';
+import { startRollout } from '../../../../console/change/rollout/drive/start.js';
+import { inputOfEdits, stepsOfEdits } from '../../../../console/change/rollout/plan/edit-plan.js';
+import { planStages } from '../../../../console/change/rollout/plan/stage-plan.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';

@@ -3,10 +3,10 @@
  * checks take the stages so far from the rollout's record, and compare them with what the routers run.
  */
 
-import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/rollout/drive/drive.js';
-import { startRollout } from '../../../../console/rollout/drive/start.js';
-import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/plan/edit-plan.js';
-import { planStages } from '../../../../console/rollout/plan/stage-plan.js';
+import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/change/rollout/drive/drive.js';
+import { startRollout } from '../../../../console/change/rollout/drive/start.js';
+import { inputOfEdits, stepsOfEdits } from '../../../../console/change/rollout/plan/edit-plan.js';
+import { planStages } from '../../../../console/change/rollout/plan/stage-plan.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { isRetryable, toQuorateError } from '../../../../messaging/wire/errors.js';

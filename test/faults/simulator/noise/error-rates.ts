@@ -1,6 +1,6 @@
 /** Plays rollouts on a noisy fleet, and counts the right decisions. */
 
-import { planWithinPolicy } from '../../../../console/rollout/plan/policy.js';
+import { planWithinPolicy } from '../../../../console/change/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { type Watched, watchedAtStart } from '../../../../node/server/rollouts/cut-off.js';

@@ -1,7 +1,7 @@
 import test from 'ava';
 import * as fc from 'fast-check';
+import { parseSets } from '../../../../console/change/flows/input.js';
 import { yamlDocuments } from '../../../../console/formats/yaml/typed-yaml.js';
-import { parseSets } from '../../../../console/model/input.js';
 import { drawn } from '../../../support/texts.js';
 
 function remarksOn(text: string): string {

@@ -8,16 +8,16 @@ import { parse } from 'yaml';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
 import { type Plan, readPlan, writePlan } from '../../../../console/auth/plan-file.js';
 import { AuthStore } from '../../../../console/auth/store.js';
+import { parseSets, readFiles } from '../../../../console/change/flows/input.js';
+import { readEntityFile } from '../../../../console/change/input/apply/entity-files.js';
+import { readSource, streamSource } from '../../../../console/change/input/import/read-source.js';
 import { withSettings } from '../../../../console/formats/yaml/config-edit.js';
 import { toJson, toYaml } from '../../../../console/formats/yaml/serialize.js';
 import { parseYaml } from '../../../../console/formats/yaml/typed-yaml.js';
 import { EditFile } from '../../../../console/local/editor.js';
-import { parseSets, readFiles } from '../../../../console/model/input.js';
-import { readEntityFile } from '../../../../console/model-files/apply/entity-files.js';
-import { entityYaml, parseEdited } from '../../../../console/model-files/formats/entity-document.js';
-import { type ExportSyntax, makeExport, writeExport } from '../../../../console/model-files/formats/export-file.js';
-import { linesOfText } from '../../../../console/model-files/formats/export-stream.js';
-import { readSource, streamSource } from '../../../../console/model-files/import/read-source.js';
+import { entityYaml, parseEdited } from '../../../../console/model-files/entity-document.js';
+import { type ExportSyntax, makeExport, writeExport } from '../../../../console/model-files/export-file.js';
+import { linesOfText } from '../../../../console/model-files/export-stream.js';
 import { fieldChanges, inDetail } from '../../../../console/presentation/field-changes.js';
 import {
   editFileName,

@@ -1,8 +1,8 @@
 /** The pure parts of the output: tables, suggestions and typed confirmations. */
 import test from 'ava';
+import { parseSets, parseTags, unquotedInSets } from '../../../../console/change/flows/input.js';
 import { editDistance, nearest } from '../../../../console/formats/suggest.js';
-import { parseSets, parseTags, unquotedInSets } from '../../../../console/model/input.js';
-import { parseDocuments } from '../../../../console/model-files/formats/entity-document.js';
+import { parseDocuments } from '../../../../console/model-files/entity-document.js';
 import { cells } from '../../../../console/presentation/text.js';
 import { type Column, renderTable } from '../../../../console/terminal/table.js';
 

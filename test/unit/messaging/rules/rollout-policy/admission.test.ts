@@ -2,7 +2,7 @@
 
 import test from 'ava';
 import * as fc from 'fast-check';
-import { planStages } from '../../../../../console/rollout/plan/stage-plan.js';
+import { planStages } from '../../../../../console/change/rollout/plan/stage-plan.js';
 import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { countOf, parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import { admitRollout, type ProposedRollout } from '../../../../../messaging/rules/rollout-policy/admission.js';

@@ -1,7 +1,7 @@
 /** Which rollouts may run side by side, and what they share under a policy. */
 import test from 'ava';
 import * as fc from 'fast-check';
-import { plannedWriteOf, sharedPart } from '../../../../../console/rollout/plan/in-the-way.js';
+import { plannedWriteOf, sharedPart } from '../../../../../console/change/rollout/plan/in-the-way.js';
 import { patched } from '../../../../../messaging/rules/model/patch.js';
 import { spreadConflict } from '../../../../../messaging/rules/rollout-policy/admission.js';
 import { admissionRefusal } from '../../../../../messaging/rules/rollout-policy/allowance.js';

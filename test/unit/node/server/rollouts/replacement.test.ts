@@ -1,7 +1,7 @@
 /** Rule 7: when the routers of a stalled rollout return to the stable data, and which of them fail with it. */
 
 import test from 'ava';
-import { shouldReturn } from '../../../../../console/rollout/plan/replace.js';
+import { shouldReturn } from '../../../../../console/change/rollout/plan/replace.js';
 import { readReport } from '../../../../../messaging/rules/rollout/programs.js';
 import { returnStateOf } from '../../../../../node/server/rollouts/replacement.js';
 

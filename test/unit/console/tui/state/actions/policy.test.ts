@@ -1,6 +1,6 @@
 /** The rollout policy in the console. */
 import test from 'ava';
-import { entityYaml } from '../../../../../../console/model-files/formats/entity-document.js';
+import { entityYaml } from '../../../../../../console/model-files/entity-document.js';
 import { beginUpdate } from '../../../../../../console/tui/state/actions/change.js';
 import { beginUndo } from '../../../../../../console/tui/state/actions/undo.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';

@@ -1,12 +1,12 @@
 /** Staged rollouts in the console: the offer after an edit, the Rollout screen, and the abort. */
 import test from 'ava';
+import type { PreparedEdit } from '../../../../../../console/change/write/dialogs.js';
 import { beginUpdate, changeOf } from '../../../../../../console/tui/state/actions/change.js';
 import { beginRolloutAction } from '../../../../../../console/tui/state/actions/stages.js';
 import { rolloutRows } from '../../../../../../console/tui/state/lists/rollout-rows.js';
 import type { Message } from '../../../../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../../../../console/tui/state/state.js';
-import type { PreparedEdit } from '../../../../../../console/write/dialogs.js';
 import { parseStages } from '../../../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../../../messaging/wire/schemas/model.js';
 import {

@@ -1,0 +1,106 @@
+/** Divides the plan of `apply` between the unfinished rollouts and the command itself. */
+
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { isPaused } from '../../../messaging/wire/schemas/stages.js';
+import { allRouters } from '../../client/read-routers.js';
+import { plural } from '../../presentation/format.js';
+import { clean } from '../../presentation/text.js';
+import type { CommandContext } from '../../terminal/context.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
+import { rolloutCommand } from '../rollout/flows/follow.js';
+import { PlanView } from '../rollout/flows/plan-view.js';
+import { sharedPart } from '../rollout/plan/in-the-way.js';
+import { type Standing, standingOf, withoutDelivered } from '../rollout/plan/left-to-rollouts.js';
+import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import { type Manifests, wantedModel } from './file-plan.js';
+
+interface Planned {
+  /** The plan that makes the model match the files, as if there were no rollouts. */
+  readonly whole: PlanView;
+  readonly manifests: Manifests;
+  readonly held: readonly Entity[];
+  /** The model on which `whole` builds. */
+  readonly before: readonly Entity[];
+  /** The rollouts that this command has aborted. */
+  readonly aborted: readonly UnfinishedRollout[];
+}
+
+export async function besideRollouts(context: CommandContext, state: RolloutState, planned: Planned) {
+  const { whole, manifests, held, before, aborted } = planned;
+  if (state.unfinished.length + aborted.length === 0) return { view: whole, shown: whole, standings: [] };
+  const wanted = wantedModel(whole, manifests, held);
+  const standings = state.unfinished.map((each) => standingOf(each, wanted));
+  const replaced = state.isOverride ? undefined : await replacedBy(state, planned, standings);
+  const staying = standings.filter((each) => each !== replaced);
+  const undone = aborted.map((each) => standingOf(each, wanted));
+  // One rollout replaces one other, so the command runs again for each further one.
+  const next = staying.filter((each) => replaced !== undefined && isReplaceable(each) && each.contradicted.length > 0);
+  const plan = withoutDelivered(
+    whole.plan,
+    before,
+    staying.map((each) => (next.includes(each) ? leftAlone(each) : each)),
+    undone,
+  );
+  const { out } = context;
+  for (const note of plan.notes.slice(whole.plan.notes.length)) out.warn(clean(note));
+  const countIn = ({ delivered }: Standing): number =>
+    whole.plan.steps.filter(({ entity }) => delivered.has(entityKey(entity))).length;
+  for (const each of undone.filter(countIn))
+    out.warn(
+      clean(
+        `not written, because only the aborted rollout had ${countIn(each) === 1 ? 'it' : 'them'}: ${plural(countIn(each), 'change')} of these files. The next \`apply\` gives that stages`,
+      ),
+    );
+  const delivering = staying.filter(({ delivered, contradicted }) => delivered.size > 0 && contradicted.length === 0);
+  for (const { unfinished } of plan.steps.length > 0 ? delivering : []) {
+    const { rollout, driven } = unfinished;
+    const what = clean(`a part of these files is left to the rollout of ${rollout.title} by ${rollout.startedBy}`);
+    const how = isPaused(rollout) ? 'is paused' : driven ? undefined : 'stands still';
+    if (how === undefined) out.note(`${what[0]?.toUpperCase()}${what.slice(1)}.`);
+    else out.warn(`${what}, which ${how}. Continue it with \`${rolloutCommand(context, 'resume', rollout)}\``);
+  }
+  for (const { unfinished } of next)
+    out.warn(clean(`the files also replace the rollout of ${unfinished.rollout.title}, with a rollout of its own`));
+  const leftTo = delivering.map(({ unfinished: { rollout } }) => ({ id: rollout.id, title: rollout.title }));
+  const view = plan === whole.plan ? whole : new PlanView(plan, before);
+  return {
+    view,
+    shown:
+      next.length === 0
+        ? view
+        : new PlanView(
+            withoutDelivered(
+              whole.plan,
+              before,
+              staying.filter((each) => !next.includes(each)),
+            ),
+            before,
+          ),
+    isPartial: next.length > 0,
+    standings: standings.map((each) => (next.includes(each) ? leftAlone(each) : each)),
+    replaced: replaced?.unfinished,
+    leftTo: leftTo.length > 0 ? leftTo : undefined,
+  };
+}
+
+const isReplaceable = ({ unfinished, isCovered }: Standing): boolean => unfinished.stalled !== undefined && isCovered;
+
+function leftAlone(standing: Standing): Standing {
+  const rest = standing.contradicted.map((key) => [key, 'whole'] as const);
+  return { ...standing, delivered: new Map([...standing.delivered, ...rest]), contradicted: [] };
+}
+
+/**
+ * Rule 7: other values replace a rollout that does not move. So does a change that could not run beside it, unless the rollout
+ * waits for an approval, which the replacement would skip.
+ */
+async function replacedBy({ client }: RolloutState, { whole, before }: Planned, standings: readonly Standing[]) {
+  const stalled = standings.filter(isReplaceable);
+  const contradicted = stalled.find((each) => each.contradicted.length > 0);
+  const unapproved = stalled.filter(({ unfinished }) => !isPaused(unfinished.rollout));
+  if (contradicted !== undefined || unapproved.length === 0) return contradicted;
+  const rest = { steps: withoutDelivered(whole.plan, before, standings).writes, before };
+  const routers = await allRouters(client);
+  return unapproved.find(({ unfinished }) => sharedPart(unfinished, rest, routers) !== undefined);
+}

@@ -1,0 +1,170 @@
+/** Asks git which files of a checkout it tracks, which it ignores, and where the checkout lacks what it holds. */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, lstatSync } from 'node:fs';
+import { dirname, join, resolve, sep } from 'node:path';
+import { cached } from '../../../../messaging/util/memoize.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+
+/** Something that git holds, and that this checkout does not show. */
+export interface CheckoutGap {
+  readonly path: string;
+  readonly sentence: string;
+  readonly remedy: string;
+}
+
+interface Listing {
+  /** The mode of each tracked file, as git writes it. */
+  readonly tracked: ReadonlyMap<string, string>;
+  /** Files, and folders that are ignored as a whole. */
+  readonly ignored: ReadonlySet<string>;
+  /** By the nearest folder that exists. */
+  readonly gaps: ReadonlyMap<string, readonly CheckoutGap[]>;
+  /** False if the modes on this disk mean nothing to git. */
+  readonly hasModes: boolean;
+}
+
+const nothing: Listing = { tracked: new Map(), ignored: new Set(), gaps: new Map(), hasModes: true };
+const listingBytesMax = 2 ** 28;
+
+/** All paths are real ones. Git runs once for each checkout, however many folders are read from it. */
+export class GitStatus {
+  readonly #scopes: readonly string[];
+  readonly #onUnknown: (sentence: string) => void;
+  readonly #starts = new Map<string, string>();
+  readonly #listings = new Map<string, Listing>();
+
+  /** @param scopes the folders outside of which no file is read, each with a separator at its end */
+  constructor(scopes: readonly string[], onUnknown: (sentence: string) => void) {
+    this.#scopes = scopes;
+    this.#onUnknown = onUnknown;
+  }
+
+  isTracked(path: string): boolean {
+    return this.#listingOf(dirname(path)).tracked.has(path);
+  }
+
+  isExecutable(path: string, modeOnDisk: number): boolean {
+    const { tracked, hasModes } = this.#listingOf(dirname(path));
+    return hasModes || !tracked.has(path) ? (modeOnDisk & 0o100) !== 0 : tracked.get(path) === '100755';
+  }
+
+  /** The gaps among the entries of this folder, with the subfolders that are missing as a whole. */
+  gapsIn(folder: string): readonly CheckoutGap[] {
+    return this.#listingOf(folder).gaps.get(folder) ?? [];
+  }
+
+  gapsBelow(folder: string): readonly CheckoutGap[] {
+    return [...this.#listingOf(folder).gaps.values()].flat().filter(({ path }) => path.startsWith(join(folder, sep)));
+  }
+
+  /** False within a folder that git ignores as a whole. */
+  isIgnored(path: string): boolean {
+    const { ignored } = this.#listingOf(dirname(path));
+    const isWithinIgnored = (folder: string): boolean =>
+      ignored.has(folder) || (folder !== dirname(folder) && isWithinIgnored(dirname(folder)));
+    return ignored.has(path) && !isWithinIgnored(dirname(path));
+  }
+
+  /** Whether the path, or a folder between it and `top`, is ignored. */
+  isIgnoredBelow(top: string, path: string): boolean {
+    return path.startsWith(join(top, sep)) && (this.isIgnored(path) || this.isIgnoredBelow(top, dirname(path)));
+  }
+
+  #listingOf(folder: string): Listing {
+    const top = this.#topOf(folder);
+    if (top === '') return nothing;
+    const scope = this.#scopes.find((each) => join(folder, sep).startsWith(each) && each.startsWith(join(top, sep)));
+    const start = resolve(scope ?? top);
+    return cached(this.#listings, start, () => this.#list(start));
+  }
+
+  /** The top of the checkout that has this folder; empty if there is none. */
+  #topOf(folder: string): string {
+    return cached(this.#starts, folder, () => {
+      if (existsSync(join(folder, '.git'))) return folder;
+      return folder === dirname(folder) ? '' : this.#topOf(dirname(folder));
+    });
+  }
+
+  #list(start: string): Listing {
+    // A hook sets these for its own repository. The monitor is a program that the checkout's settings could name.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^GIT_(DIR|WORK_TREE|INDEX_FILE)$/.test(name)),
+    );
+    const git = (...words: readonly string[]) =>
+      spawnSync('git', ['-c', 'core.fsmonitor=false', '-c', 'safe.directory=*', ...words], {
+        cwd: start,
+        env,
+        encoding: 'utf8',
+        maxBuffer: listingBytesMax,
+      });
+    const runs = [
+      git('ls-files', '-z', '-t', '--stage'),
+      git('ls-files', '-z', '--others', '--ignored', '--exclude-standard', '--directory'),
+    ];
+    const failed = runs.find(({ status }) => status !== 0);
+    if (failed !== undefined) {
+      const reason = failed.error?.message ?? failed.stderr.trim().split('\n')[0];
+      this.#onUnknown(`git cannot say which files of ${start} it ignores, so they are delivered too: ${reason}`);
+      return nothing;
+    }
+    const [rows = [], ignored = []] = runs.map(({ stdout }) => stdout.split('\0').filter(Boolean));
+    const { stdout } = git('config', '--type=bool', '--get-regexp', '^core\\.(filemode|symlinks|ignorecase)$');
+    const settings: Settings = Object.fromEntries(stdout.split('\n').map((line) => line.split(' ')));
+    const index = rows.map((row): IndexEntry => {
+      const path = resolve(start, row.slice(row.indexOf('\t') + 1));
+      return { path, mode: row.slice(2, 8), isSkipped: row.startsWith('S') };
+    });
+    const folders = new Map<string, string>();
+    const existing = (path: string): string =>
+      cached(folders, path, () => (existsSync(path) ? path : existing(dirname(path))));
+    return {
+      tracked: new Map(index.map(({ path, mode }) => [path, mode])),
+      ignored: new Set(ignored.map((path) => resolve(start, path))),
+      gaps: Map.groupBy(gapsOf(index, settings), ({ path }) => existing(dirname(path))),
+      hasModes: settings['core.filemode'] !== 'false',
+    };
+  }
+}
+
+type Settings = Readonly<Record<string, string | undefined>>;
+
+interface IndexEntry {
+  readonly path: string;
+  readonly mode: string;
+  /** Whether a sparse checkout may leave it out. */
+  readonly isSkipped: boolean;
+}
+
+function* gapsOf(index: readonly IndexEntry[], settings: Settings): Generator<CheckoutGap> {
+  const entryAt = (path: string) => tryOr(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
+  const spellings = new Map<string, string>();
+  for (const { path, mode, isSkipped } of index) {
+    if (isSkipped && entryAt(path) === undefined)
+      yield {
+        path,
+        sentence: `${path} is missing from this sparse checkout`,
+        remedy: 'Add its folder with `git sparse-checkout add`, or run `git sparse-checkout disable`.',
+      };
+    if (mode === '120000' && settings['core.symlinks'] === 'false' && entryAt(path)?.isFile())
+      yield {
+        path,
+        sentence: `${path} is a link in git, but a file in this checkout`,
+        remedy: 'Clone the repository with `git clone -c core.symlinks=true`.',
+      };
+    if (settings['core.ignorecase'] !== 'true') continue;
+    for (let part = path; part !== dirname(part); part = dirname(part)) {
+      const other = cached(spellings, part.toLowerCase(), () => part);
+      if (other === part) continue;
+      const sentence = `git has both ${other} and ${part}, which this checkout cannot tell apart`;
+      yield { path, sentence, remedy: 'Use a checkout on a file system that distinguishes case, or rename one.' };
+    }
+  }
+}
+
+/** @throws QuorateError `invalid-config` */
+export function refuseGap(gap: CheckoutGap | undefined): void {
+  if (gap !== undefined) throw new QuorateError('invalid-config', `${gap.sentence}; nothing was changed`, gap.remedy);
+}

@@ -1,0 +1,253 @@
+/** The files that configs take as values with `!file` and `!folder`. No file outside the folders that `-f` has named is read. */
+
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { type FolderEntry, fileBytesMax } from '../../../../messaging/contents/blocks.js';
+import { buildFile, buildFolder } from '../../../../messaging/contents/build.js';
+import { isText } from '../../../../messaging/contents/expand.js';
+import { namesProblem } from '../../../../messaging/contents/file-names.js';
+import { referenceValue } from '../../../../messaging/contents/references.js';
+import { readTextFile, reasonOf } from '../../../../messaging/files/text-file.js';
+import { cached } from '../../../../messaging/util/memoize.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { addBlock } from '../../../contents/known.js';
+import { inlineBytesMax } from '../../../contents/stored-form.js';
+import {
+  type FileReader,
+  mayHaveFileTags,
+  type SuspectFile,
+  type TaggedPath,
+  type TaggedValue,
+  taggedPaths,
+} from '../../../formats/yaml/file-tag.js';
+import { type YamlTree, yamlTree } from '../../../formats/yaml/typed-yaml.js';
+import { suspicionOf } from './broken-checkout.js';
+import { type CheckoutGap, GitStatus, refuseGap } from './git-status.js';
+import { type FolderListing, FolderProblem, listFolder, type Surroundings, steadyFolders } from './value-folder.js';
+
+const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
+
+/** `join` would remove a `..` that follows a link, unlike the system. */
+const beside = (file: string, path: string): string => `${dirname(file)}${sep}${path}`;
+
+/** False for standard input under any of its names, and for a pipe. */
+function isInFolder(file: string): boolean {
+  const isDescriptor = file === '-' || /^\/(?:dev\/(?:stdin$|fd\/)|proc\/)/.test(resolve(file));
+  return !isDescriptor && tryOr(() => statSync(file).isFile(), false);
+}
+
+export interface FileWithEntities {
+  readonly file: string;
+  /** Present if the file had to be parsed to find its tags. */
+  readonly tree?: YamlTree | undefined;
+}
+
+function treeWithTags(file: string): YamlTree | undefined {
+  const text = readTextFile(file);
+  return mayHaveFileTags(text) ? yamlTree(text) : undefined;
+}
+
+/** Finds and reads the values of one command, and remembers what it has read. */
+export class ValueFiles {
+  readonly #folders: readonly string[];
+  readonly #surroundings: Surroundings & { readonly git: GitStatus };
+  readonly #trees = new Map<string, { readonly tree: YamlTree | undefined }>();
+  /** These two are keyed by real paths, because many configs may share a folder or a file. */
+  readonly #listings = new Map<string, FolderListing>();
+  readonly #values = new Map<string, StoredValue>();
+  readonly #warnings = new Set<string>();
+
+  /** @param named the operands of `-f` */
+  constructor(named: readonly string[]) {
+    this.#folders = named
+      .filter((path) => path !== '-')
+      .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
+    this.#surroundings = {
+      git: new GitStatus(this.#folders, (sentence) => this.#warnings.add(sentence)),
+      isInFleet: (real) => this.#folders.some((folder) => join(real, sep).startsWith(folder)),
+      realFolder: steadyFolders(),
+    };
+  }
+
+  /**
+   * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
+   * first, because the file that it meant would otherwise be refused as entities before it.
+   */
+  sort(files: readonly string[]): SortedFiles {
+    const all = files.filter(isInFolder).map((file) => {
+      const { tree } = cached(this.#trees, file, () => ({ tree: tryOr(() => treeWithTags(file), undefined) }));
+      const takes = tryOr(() => taggedPaths(tree?.documents ?? []), []).map((each) => this.#takenBy(file, each));
+      return {
+        file,
+        real: realPath(file),
+        takes: takes.flatMap((each) => each ?? []),
+        isMistyped: takes.includes(undefined),
+      };
+    });
+    const values = new Set<string>();
+    // A tag within a value is only text, so begin with the files that no other file takes.
+    for (let open = all; ;) {
+      const taken = new Set(open.flatMap(({ takes }) => takes));
+      const certain = open.filter(({ real }) => !isAmong(taken, real));
+      if (certain.length === 0) break;
+      for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
+      open = open.filter(({ real }) => isAmong(taken, real) && !isAmong(values, real));
+    }
+    const ordered = [...new Set([...all.filter(({ isMistyped }) => isMistyped).map(({ file }) => file), ...files])];
+    const isValue = (path: string): boolean => values.size > 0 && isAmong(values, realPath(path));
+    const withEntities = ordered
+      .filter((file) => !isValue(file))
+      .map((file) => ({ file, tree: this.#trees.get(file)?.tree }));
+    return { withEntities, isValue };
+  }
+
+  /** The real paths of the file or the folder, and of what its links bring into it. Undefined if it cannot be read. */
+  #takenBy(file: string, { tag, path }: TaggedPath): readonly string[] | undefined {
+    const find = (): readonly string[] => {
+      const real = this.#realOf(new Place(file, path, 'file'));
+      if (tag === '!file') return [real];
+      const sources = this.#listingOf(file, path, real).entries.flatMap((entry) => ('real' in entry ? entry.real : []));
+      return [real, ...sources.filter((source) => !source.startsWith(real + sep))];
+    };
+    return tryOr(find, undefined);
+  }
+
+  /** The reader for the tags of a file. */
+  readerFor(file: string): FileReader | undefined {
+    if (!isInFolder(file)) return undefined;
+    return ({ tag, path }) => {
+      const place = new Place(file, path, tag === '!file' ? 'file' : 'folder');
+      const real = this.#realOf(place);
+      const read = () =>
+        tag === '!file' ? this.#storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
+      const { value, suspects } = cached(this.#values, tag === '!file' ? real : join(real, sep), read);
+      return { value, suspects: suspects.map((each) => ({ ...each, name: join(place.name, each.key ?? '') })) };
+    };
+  }
+
+  #realOf(place: Place): string {
+    if (isAbsolute(place.path)) throw place.refusal('is an absolute path');
+    const real = place.attempt(() => this.#surroundings.realFolder(beside(place.file, place.path)));
+    if (this.#surroundings.isInFleet(real)) return real;
+    throw place.refusal(
+      `leads outside the folder that -f has named, to ${real}`,
+      'Move the file into that folder, or name a folder that contains both files.',
+    );
+  }
+
+  #listingOf(file: string, path: string, real: string): FolderListing {
+    const place = new Place(file, path, 'folder');
+    if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
+    if (realPath(file).startsWith(join(real, sep)))
+      throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
+    return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#surroundings)));
+  }
+
+  #storeFile(place: Place, real: string): StoredValue {
+    const bytes = readBytes(place, real);
+    refuseGap(this.#surroundings.git.gapsIn(dirname(real)).find(({ path }) => path === real));
+    const isInline = bytes.length <= inlineBytesMax && isText(bytes);
+    const value = isInline ? bytes.toString() : referenceValue({ type: 'file', root: buildFile(bytes, addBlock) });
+    return { value, suspects: suspectsOf(bytes) };
+  }
+
+  #storeFolder(place: Place, { entries, bare, ignored }: FolderListing): StoredValue {
+    const problem = namesProblem(entries.map(({ path }) => path));
+    if (problem !== undefined) throw place.undeliverable(problem);
+    if (entries.length + bare.length === 0)
+      this.#warnings.add(`${place.name} has no files, so agents remove all that they have written there`);
+    const suspects: StoredValue['suspects'] = [
+      ...bare.map((key) => ({ type: 'folder' as const, key: key || undefined })),
+      ...ignored.map((key) => ({ type: 'ignored' as const, key })),
+    ];
+    const stored = entries.map((entry): FolderEntry => {
+      if (!('real' in entry)) return entry;
+      const { path, type, real } = entry;
+      const bytes = readBytes(new Place(place.file, `${place.path}/${path}`, 'file'), real);
+      suspects.push(...suspectsOf(bytes, path));
+      return { path, type, size: bytes.length, hash: buildFile(bytes, addBlock) };
+    });
+    return { value: referenceValue({ type: 'folder', root: buildFolder(stored, addBlock) }), suspects };
+  }
+
+  /** What git holds below a folder, and the checkout does not show. */
+  gapsBelow(folder: string): readonly CheckoutGap[] {
+    return this.#surroundings.git.gapsBelow(realPath(folder));
+  }
+
+  hasReadIn(folder: string): boolean {
+    const prefix = join(realPath(folder), sep);
+    return this.#values.keys().some((real) => real.startsWith(prefix));
+  }
+
+  get warnings(): readonly string[] {
+    return [...this.#warnings];
+  }
+}
+
+export interface SortedFiles {
+  readonly withEntities: readonly FileWithEntities[];
+  /** Whether a file or a folder is a value, or lies in one. */
+  readonly isValue: (path: string) => boolean;
+}
+
+interface StoredValue {
+  readonly value: TaggedValue['value'];
+  readonly suspects: Omit<SuspectFile, 'name'>[];
+}
+
+/** Whether the path, or a folder above it, is among these. */
+const isAmong = (paths: ReadonlySet<string>, path: string): boolean =>
+  paths.has(path) || (path !== dirname(path) && isAmong(paths, dirname(path)));
+
+/** A path after a tag, with the refusals that name it. */
+class Place {
+  readonly name: string;
+  readonly file: string;
+  readonly path: string;
+  readonly #remedy: string;
+
+  constructor(file: string, path: string, what: 'file' | 'folder') {
+    this.name = isAbsolute(path) ? path : join(dirname(file), path);
+    this.file = file;
+    this.path = path;
+    this.#remedy = `Give the path of a readable ${what}, relative to the YAML file.${what === 'folder' ? ' Git keeps an empty folder only if it has a file .gitkeep.' : ''}`;
+  }
+
+  refusal(problem: string, remedy = this.#remedy): QuorateError {
+    return new QuorateError('invalid-config', `${this.name} ${problem}`, remedy);
+  }
+
+  undeliverable(problem: string): QuorateError {
+    return this.refusal(`cannot be delivered: ${problem}`, 'Rename, move or remove files.');
+  }
+
+  attempt<Result>(look: () => Result): Result {
+    try {
+      return look();
+    } catch (error) {
+      if (error instanceof FolderProblem) throw this.undeliverable(error.message);
+      throw error instanceof QuorateError ? error : this.refusal(`cannot be read: ${reasonOf(error)}`);
+    }
+  }
+}
+
+function readBytes(place: Place, real: string): Buffer {
+  const stat = place.attempt(() => statSync(real));
+  if (!stat.isFile()) throw place.refusal('is not a regular file');
+  if (stat.size > fileBytesMax)
+    throw place.refusal(
+      `has more than ${fileBytesMax / 2 ** 20} MiB`,
+      'Split it, or deliver it by other means, such as a package.',
+    );
+  return place.attempt(() => readFileSync(real));
+}
+
+/** Neither a pointer nor a blank file is larger than this. */
+const suspectBytesMax = 64 * 1024;
+
+function suspectsOf(bytes: Buffer, key?: string): StoredValue['suspects'] {
+  const type = bytes.length <= suspectBytesMax ? suspicionOf(bytes.toString()) : undefined;
+  return type === undefined ? [] : [{ type, key }];
+}

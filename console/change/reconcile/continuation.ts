@@ -1,0 +1,56 @@
+/**
+ * Decides whether an apply resumes a stopped change, or is a new change with the same files, such as a `git revert`. Both
+ * may have the same number of writes, but only the rest of the stopped change may share its undo.
+ */
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { PastChange } from '../../../messaging/wire/schemas/changes.js';
+import type { Step } from './step.js';
+
+/** The entries of the history, newest first. */
+export async function* historyOf(client: ApiClient, requestIdPrefix?: string): AsyncGenerator<PastChange> {
+  for (let before: number | null | undefined; before !== null;) {
+    const page: ApiResult<'model.history'> = await client.request('model.history', {
+      requestIdPrefix,
+      before,
+      trimmed: true,
+    });
+    yield* page.changes;
+    before = page.next;
+  }
+}
+
+export interface StoppedChange {
+  /** Its newest write that was not reverted automatically. */
+  readonly completed: PastChange;
+  /** Its newest write, which may be that of an automatic undo. */
+  readonly last: PastChange;
+}
+
+/** Whether these steps can be the rest of the change: its writes still stand, and nobody else has begun with the steps. */
+export async function mayResume(client: ApiClient, steps: readonly Step[], stopped: StoppedChange): Promise<boolean> {
+  return (await isUntouchedSince(client, steps, stopped.last)) && stillStands(client, stopped.completed);
+}
+
+/** The values may be those of the change although it was undone, so ask whether a later change would hinder its undo. */
+function stillStands(client: ApiClient, { requestId }: PastChange): Promise<boolean> {
+  return client.request('model.plan-undo', { change: requestId }).then(
+    ({ obstacles }) => obstacles.every(({ later }) => later === undefined),
+    // If the history lacks values of the change, it has no undo that could take back too much.
+    (error: unknown) => toQuorateError(error).code === 'not-found',
+  );
+}
+
+/** Whether no other change has written the entities of these steps after `last`. */
+async function isUntouchedSince(client: ApiClient, steps: readonly Step[], last: PastChange): Promise<boolean> {
+  if (steps.some(({ before }) => before !== null && before.updatedAt > last.at)) return false;
+  const created = new Set(steps.flatMap(({ before, kind }) => (before === null ? kind : [])));
+  if (created.size === 0) return true;
+  // An entity that is missing has no time, so any later deletion of its kind counts.
+  for await (const { requestId, counts } of historyOf(client)) {
+    if (requestId === last.requestId) return true;
+    if (counts.some(({ type, kind }) => type === 'deleted' && created.has(kind))) break;
+  }
+  return false;
+}

@@ -1,0 +1,63 @@
+/** Finds the configs that must be stored as plain data, and converts them. */
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { needsPlainData, plainReaderRemedy, readersText } from '../../../messaging/rules/model/plain-readers.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { allOfKind, allRouters } from '../../client/read-routers.js';
+import { plainFormOf } from '../../contents/stored-form.js';
+
+export interface PlainReaders {
+  /** False until every controller can store files. */
+  readonly isEnabled: boolean;
+  /** The routers that cannot fetch contents. */
+  readonly routers: ReadonlySet<string>;
+}
+
+export async function readPlainReaders(client: ApiClient, { gates }: Pick<NodeStatus, 'gates'>): Promise<PlainReaders> {
+  const isEnabled = gates.includes('contents');
+  const routers = isEnabled ? await allRouters(client) : [];
+  return { isEnabled, routers: new Set(routers.flatMap(({ id, plainOnly }) => (plainOnly ? id : []))) };
+}
+
+/** The entities among which the readers of a config are, for a command that does not read the whole model. */
+export async function possibleReaders(client: ApiClient, { routers }: PlainReaders): Promise<readonly Entity[]> {
+  return [...(routers.size > 0 ? await allOfKind(client, 'router') : []), ...(await allOfKind(client, 'service'))];
+}
+
+/** The readers that need plain data, by the ids of their configs. */
+export function readersByConfig(
+  model: readonly Entity[],
+  { routers }: PlainReaders,
+): ReadonlyMap<string, readonly Entity[]> {
+  const uses = model
+    .filter((entity) => needsPlainData(entity, (id) => routers.has(id)))
+    .flatMap((reader) => configIdsOf(reader).map((id) => ({ id, reader })));
+  return new Map([...Map.groupBy(uses, ({ id }) => id)].map(([id, all]) => [id, all.map(({ reader }) => reader)]));
+}
+
+/**
+ * The data as those readers can use it, with a warning if that loses anything.
+ * @param readers none if the controllers are the cause
+ * @throws QuorateError `unsupported-version`
+ */
+export function forPlainReaders(config: string, data: unknown, readers: readonly Entity[]) {
+  const cause =
+    readers.length > 0
+      ? `${readersText(readers)} can use only plain data`
+      : 'the controllers have not enabled stored files';
+  const remedy =
+    readers.length > 0
+      ? plainReaderRemedy(readers)
+      : 'Upgrade all controllers to 0.13.0 or later, and finalize the upgrade.';
+  const plain = plainFormOf(data);
+  if (plain.problem !== undefined)
+    throw new QuorateError(
+      'unsupported-version',
+      `the config ${config} cannot be stored, because ${cause}, and ${plain.problem}`,
+      remedy,
+    );
+  const warning = `the config ${config} is stored without its ${plain.losses.join('; ')}, because ${cause}. ${remedy}`;
+  return { data: plain.data, warnings: plain.losses.length > 0 ? [warning] : [] };
+}

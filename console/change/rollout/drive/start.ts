@@ -1,0 +1,72 @@
+/** Starts a rollout. */
+
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { buildPlan, outlineOf } from '../../../../messaging/contents/stored-plan.js';
+import { jsonBytes } from '../../../../messaging/util/json-size.js';
+import { newRequestId, rolloutIdFor } from '../../../../messaging/wire/identifiers.js';
+import type { ApiParams } from '../../../../messaging/wire/schemas/api.js';
+import { inlinePlanBytesMax, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
+import { addBlock } from '../../../contents/known.js';
+import { upload } from '../../../contents/upload.js';
+import { plural } from '../../../presentation/format.js';
+import type { Step } from '../../reconcile/step.js';
+import { changesWindowOnly } from '../plan/in-the-way.js';
+import type { StagePlan } from '../plan/stage-plan.js';
+
+interface PlannedRollout
+  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'> {
+  readonly steps: readonly Step[];
+  readonly planned: StagePlan;
+}
+
+export async function startRollout(
+  client: ApiClient,
+  planned: PlannedRollout,
+  requestId?: string,
+): Promise<StagedRollout> {
+  const { input, bakeMs, tolerate, retry, replaces, undoes } = planned;
+  const { steps, plan } = await afterWindows(client, planned);
+  // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
+  const shared = plan.writes.findIndex((write) => write.shared === true);
+  const step = steps[Math.max(0, shared)];
+  const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
+  const title = `${step?.kind} ${step?.entity.name}${more}`;
+  const id = requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId());
+  const pieces = jsonBytes(plan) > inlinePlanBytesMax ? buildPlan(plan, addBlock) : undefined;
+  await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
+  const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
+  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes };
+  return client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
+}
+
+/** Writes the windows, and returns the rest. They are no part of the rollout, which would keep their routers locked for days. */
+async function afterWindows(client: ApiClient, { steps, planned: { plan } }: PlannedRollout) {
+  const isWindow = steps.map(changesWindowOnly);
+  if (isWindow.every(Boolean)) return { steps, plan };
+  const windows = plan.writes.filter((_, at) => isWindow[at]);
+  for (let from = 0; from < windows.length; from += windowsAtOnceMax)
+    await Promise.all(
+      windows
+        .slice(from, from + windowsAtOnceMax)
+        .map(({ kind, id, version, patch }) => client.request('model.update', { kind, id, version, patch })),
+    );
+  const rest = <Item>(items: readonly Item[]) => items.filter((_, at) => !isWindow[at]);
+  return { steps: rest(steps), plan: { ...plan, writes: rest(plan.writes) } };
+}
+
+const windowsAtOnceMax = 64;
+
+/** The leader reads and judges a stored plan before it answers. */
+const largeStartMs = 60_000;
+
+/** The last rollout, if a command with this request id has completed it. */
+export async function completedUnder(
+  client: ApiClient,
+  { lastRollout }: NodeStatus,
+  requestId: string | undefined,
+): Promise<StagedRollout | null> {
+  if (requestId === undefined || lastRollout === undefined) return null;
+  const { rollout } = await client.request('rollout.get', { id: lastRollout.id });
+  return rollout?.state === 'completed' && rollout.id === rolloutIdFor(requestId, rollout.id) ? rollout : null;
+}

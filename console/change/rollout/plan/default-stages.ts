@@ -1,0 +1,87 @@
+/**
+ * Decides which changes the default stages guard if the cluster has no rollout policy. The planner then acts as if those
+ * stages were the policy, but only where it can protect a program. The leader enforces nothing. Pure.
+ */
+
+import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
+import { ignoresSuccessor } from '../../../../messaging/rules/rollout/reports.js';
+import { routerEffects, touchedTypesIn } from '../../../../messaging/rules/rollout/router-effects.js';
+import { countOf } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { affectedRouters, routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
+import type { QuorateError } from '../../../../messaging/wire/errors.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import { tooManyStoppedError } from './refusal-text.js';
+import { type FleetChange, fleetOf, type PlannedPolicy } from './split-stages.js';
+
+type Change = Omit<FleetChange, 'policy'>;
+
+/** No earlier write counts against this policy, because only the leader could know of it. */
+export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): PlannedPolicy {
+  const entities = routersById(before);
+  const online = routers.filter((view) => view.online);
+  const inFirstStage = countOf(
+    sizes[0],
+    online.flatMap(({ id }) => entities.get(id) ?? []),
+    online.length,
+  );
+  const stages = [...sizes.map(({ text }) => text), '100%'].join();
+  return { stages, bakeMs, allowance: { limit: Math.max(1, inFirstStage), used: [] }, isImplied: true };
+}
+
+/** Whether the change alters what several routers run. Otherwise, a stage has nobody to protect. */
+export function concernsSeveral({ before, after }: Pick<Change, 'before' | 'after'>): boolean {
+  return routerEffects(before, after).size > 1;
+}
+
+/** Whether one of several changed routers could test new data, now or when it returns. */
+export function hasTester(change: Change): boolean {
+  const effects = routerEffects(change.before, change.after);
+  const takesPart = takesPartIn(change);
+  return effects.size > 1 && effects.entries().some(([id, { changedTypes }]) => takesPart(id, changedTypes));
+}
+
+/** Whether one of several routers that lose all their services could show the harm. */
+export function showsLoss(change: Change, cutOff: readonly string[]): boolean {
+  const takesPart = takesPartIn(change);
+  return cutOff.length > 1 && cutOff.some((id) => takesPart(id));
+}
+
+/** Refuses a write without stages that stops more programs than the first stage has routers. */
+export function stopRefusal(change: Change): QuorateError | null {
+  const { before, after, routers } = change;
+  const { appliedOf, isInService } = fleetOf(routers);
+  const takesPart = takesPartIn(change);
+  const { stopped } = affectedRouters(before, after, ignoresSuccessor(appliedOf, true));
+  const touched = touchedTypesIn(change);
+  // A router that runs without an entity has no config to lose, but its programs stop if it is created as disabled.
+  const lostBy = (id: string) => (touched(id).length > 0 ? touched(id) : undefined);
+  const serving = stopped.filter((id) => isInService(id) && takesPart(id, lostBy(id)));
+  const policy = impliedPolicy(change);
+  return serving.length > policy.allowance.limit ? tooManyStoppedError(serving, { ...change, policy }) : null;
+}
+
+/** The leader knows the id of such a router from an earlier run, but has no report. */
+const isUnheard = ({ online, protocolVersion }: RouterView): boolean => !online && protocolVersion === null;
+
+/**
+ * Returns whether a router has a rule or an `onConfig` handler for one of these types, or for any type.
+ * An unheard router is assumed to have one, unless a known router runs such a config without any.
+ */
+export function takesPartIn({
+  before,
+  after,
+  routers,
+}: Omit<Change, 'sizes'>): (router: string, types?: readonly string[]) => boolean {
+  const views = new Map(routers.map((view) => [view.id, view]));
+  const held = [before, after].map((model) => routerEffects([], model));
+  const typesOf = (id: string): readonly string[] => held.flatMap((each) => each.get(id)?.changedTypes ?? []);
+  const plain = routers.filter((view) => !isUnheard(view) && !view.refused && !reportOf(view)?.programs.length);
+  const withoutHandlers = new Set(plain.flatMap(({ id }) => typesOf(id)));
+  return (id, types) => {
+    const view = views.get(id);
+    if (view === undefined || view.refused !== null) return false;
+    if (isUnheard(view)) return (types ?? typesOf(id)).some((type) => !withoutHandlers.has(type));
+    const handled = reportOf(view)?.programs.flatMap((program) => program.types) ?? [];
+    return handled.some((type) => types?.includes(type) ?? true);
+  };
+}

@@ -1,0 +1,113 @@
+/** What a change of delivered rules means for each agent: which types it will handle, and which rules it would test. Pure. */
+
+import { reportOf, withExpectedRules } from '../../../../messaging/rules/rollout/programs.js';
+import { textsWithRouters } from '../../../../messaging/rules/rollout/reports.js';
+import { allowsUnchecked, type Trial } from '../../../../messaging/rules/rollout/unchecked.js';
+import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
+import type { ModelChange } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
+import { configOf, rulesType, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
+import { canonicalJson } from '../../../../messaging/wire/model/entity-hash.js';
+import { byIdOfKind } from '../../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import { fileOfField } from '../../../agent/rules/field.js';
+import { hashOfRule, pathsOf, typesOf } from '../../../agent/rules/rule.js';
+import { parseRules } from '../../../agent/rules/rules-config.js';
+import { knownBlocks } from '../../../contents/known.js';
+
+export const isRulesConfig = (entity: Pick<Entity, 'kind' | 'spec'>): boolean =>
+  entity.kind === 'config' && typeOfConfig(entity) === rulesType;
+
+/** False for rules that cannot be read, which a check of the write refuses. */
+const parsed = memoized(({ spec }: Entity) =>
+  tryOr(() => parseRules(fileOfField(spec['data'], 'rules', knownBlocks)), false as const),
+);
+
+const rulesOf = memoized((config: Entity) =>
+  Object.entries(parsed(config) || {}).map(([name, rule]) => ({
+    name,
+    hash: hashOfRule(rule),
+    types: typesOf(rule),
+    hasCheck: rule.health !== undefined,
+    paths: pathsOf(rule),
+  })),
+);
+
+const dataOf = memoized(({ spec }: Entity) => canonicalJson(spec['data']));
+
+function configsIn(model: readonly Entity[]): (router: string, type: string) => Entity | undefined {
+  const [routers, configs] = [routersById(model), byIdOfKind(model, 'config')];
+  const reader = { get: (_kind: string, id: string) => configs.get(id) };
+  return (router, type) =>
+    routers.get(router)?.spec['disabled'] === true ? undefined : configOf(reader, routers.get(router), type);
+}
+
+/** By router, the config with which it gets new rules. */
+export function newRulesIn({ before, after }: ModelChange): ReadonlyMap<string, Entity> {
+  if (!after.some(isRulesConfig)) return new Map();
+  const [had, has] = [configsIn(before), configsIn(after)];
+  return new Map(
+    routersById(after)
+      .keys()
+      .flatMap((id) => {
+        const [was, will] = [had(id, rulesType), has(id, rulesType)];
+        return will !== undefined && (was === undefined || dataOf(was) !== dataOf(will)) ? [[id, will] as const] : [];
+      }),
+  );
+}
+
+/** The routers as they will report once they have their new rules. */
+export function withDeliveredRules(routers: readonly RouterView[], change: ModelChange): readonly RouterView[] {
+  const configs = newRulesIn(change);
+  return routers.map((view) => {
+    const config = configs.get(view.id);
+    return config && view.applied && reportOf(view)?.changedByRules
+      ? { ...view, applied: withExpectedRules(view.applied, rulesOf(config)) }
+      : view;
+  });
+}
+
+/** One for each router and each rule that is new to it, if it has a config for that rule. Only then does it test the rule. */
+export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]): readonly Trial[] {
+  const configs = newRulesIn(change);
+  if (configs.size === 0) return [];
+  const has = configsIn(change.after);
+  return routers.flatMap((view) => {
+    const [config, report] = [configs.get(view.id), reportOf(view)];
+    if (config === undefined || report?.changedByRules === undefined) return [];
+    return rulesOf(config).flatMap(({ name, hash, types, hasCheck }): Trial[] => {
+      const own = types.flatMap((type) => has(view.id, type) ?? []);
+      if (own[0] === undefined || report.rules?.some((each) => each.name === name && each.hash === hash)) return [];
+      const counts = hasCheck || allowsUnchecked(config.tags) || own.every(({ tags }) => allowsUnchecked(tags));
+      const about = { type: typeOfConfig(own[0]), config: config.name, subject: `the rule ${name} of ${config.name}` };
+      return [{ router: view.id, isOnline: view.online, ...about, evidence: counts ? 'counts' : 'unchecked' }];
+    });
+  });
+}
+
+/** A slip in a type or a path may pass every check of a site, so the plan says what the delivered rules let go of. */
+export function droppedByRules(change: ModelChange): readonly string[] {
+  const configs = newRulesIn(change);
+  if (configs.size === 0) return [];
+  const [had, has] = [configsIn(change.before), configsIn(change.after)];
+  const found = [...configs].flatMap(([router, config]) => {
+    const [earlier, next] = [had(router, rulesType), rulesOf(config)];
+    return (earlier && parsed(config) ? rulesOf(earlier) : []).flatMap(({ name, types, paths }) => {
+      const kept = types.filter((type) => has(router, type));
+      const unruled = kept.filter((type) => !next.some((each) => each.types.includes(type)));
+      const isContinued = kept.length > unruled.length;
+      const dropped = paths.filter((path) => isContinued && !next.some((each) => each.paths.includes(path)));
+      return [
+        ...unruled.map(
+          (type) => `no delivered rule has ${type} any more. Unless a local one does, its config is ignored`,
+        ),
+        ...dropped.map(
+          (path) => `the rule ${name} no longer names ${path}, which is deleted or gets its original back`,
+        ),
+      ].map((sentence) => ({ router, sentence }));
+    });
+  });
+  return textsWithRouters(found, ({ sentence }) => sentence);
+}

@@ -1,0 +1,125 @@
+/** Finds the unfinished rollout that is in the way of a change, as the leader would. Pure. */
+
+import { patchBetween } from '../../../../messaging/rules/model/patch.js';
+import {
+  type Footprint,
+  type FootprintModel,
+  footprintOf,
+  overlapOf,
+} from '../../../../messaging/rules/rollout/overlap.js';
+import { overlapError, tooManyRolloutsError } from '../../../../messaging/rules/rollout/report-verdict.js';
+import type { PendingWrite } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
+import type { QuorateError } from '../../../../messaging/wire/errors.js';
+import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
+import { changedConfigsBetween } from '../../../../messaging/wire/model/changed-configs.js';
+import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import { unfinishedMax } from '../../../../messaging/wire/schemas/stages.js';
+import type { Step } from '../../reconcile/step.js';
+import type { UnfinishedRollout } from '../drive/unfinished.js';
+import { fleetOf } from './split-stages.js';
+
+interface Change {
+  readonly steps: readonly Step[];
+  readonly before: readonly Entity[];
+}
+
+/** The write of a step in a rollout. */
+export function plannedWriteOf({ type, kind, entity, before, version }: Step): PendingWrite {
+  const { id, name, tags, spec } = entity;
+  const patch = before === null ? { name, tags, spec } : patchBetween(before, entity);
+  const isAssignment = kind === 'router' && before !== null && patch.spec?.['configs'] !== undefined;
+  return {
+    type,
+    kind,
+    id,
+    version,
+    patch,
+    ...(isAssignment && { changedConfigs: changedConfigsBetween(before, entity) }),
+  };
+}
+
+/** A window is written before the data that it guards, and no rollout locks it. */
+export const changesWindowOnly = ({ type, fields }: Step): boolean =>
+  type === 'updated' && fields.length > 0 && fields.every(({ field }) => field === 'spec.window');
+
+function modelOf(entities: readonly Entity[]): FootprintModel {
+  const byKey = new Map(entities.map((each) => [entityKey(each), each]));
+  const uses = entities.flatMap((each) =>
+    each.kind === 'router' ? configIdsOf(each).map((config) => ({ config, id: each.id })) : [],
+  );
+  const users = Map.groupBy(uses, ({ config }) => config);
+  return {
+    get: (kind, id) => byKey.get(entityKey({ kind, id })),
+    usersOf: (config) => users.get(config)?.map(({ id }) => id) ?? [],
+  };
+}
+
+function footprintOfRollout({ writes, details }: UnfinishedRollout, model: FootprintModel): Footprint {
+  return writes
+    ? footprintOf(writes, model)
+    : { ...footprintOf([], model), written: new Map(details.entities.map((key) => [key, true])) };
+}
+
+/** Names what the rollout has locked of the entities that the steps write. */
+export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
+  const keys = new Set(unfinished.details.entities);
+  const own = steps
+    .filter(({ entity }) => keys.has(entityKey(entity)))
+    .filter((step) => !changesWindowOnly(step))
+    .map(plannedWriteOf);
+  if (own.length === 0) return undefined;
+  const model = modelOf(before);
+  const mine = { ...footprintOf(own, model), referenced: new Set<string>(), needed: new Set<string>() };
+  return overlapOf(
+    mine,
+    { ...footprintOfRollout(unfinished, model), referenced: new Set(), needed: new Set() },
+    () => undefined,
+  );
+}
+
+/** Why the steps cannot be written even at once. */
+export function lockRefusal(rollouts: readonly UnfinishedRollout[], change: Change): QuorateError | null {
+  // A router's first config never waits.
+  const added = change.steps.flatMap(({ kind, before, entity }) => {
+    const had = configIdsOf(before ?? { spec: {} });
+    return kind === 'router' && had.length === 0 ? [] : configIdsOf(entity).filter((id) => !had.includes(id));
+  });
+  for (const unfinished of rollouts) {
+    const unstable = new Set(
+      unfinished.writes?.flatMap(({ kind, id, shared }) => (kind === 'config' && !shared ? id : [])),
+    );
+    const config = added.find((id) => unstable.has(id));
+    const shared = lockedPart(unfinished, change) ?? (config && `the config ${config}`);
+    if (shared !== undefined) return overlapError(unfinished.rollout, shared);
+  }
+  return null;
+}
+
+/** Names an entity or a program that a rollout of the steps would share with this one. */
+export function sharedPart(unfinished: UnfinishedRollout, { steps, before }: Change, routers: readonly RouterView[]) {
+  const model = modelOf(before);
+  return overlapOf(
+    footprintOf(steps.map(plannedWriteOf), model),
+    footprintOfRollout(unfinished, model),
+    fleetOf(routers).appliedOf,
+  );
+}
+
+/**
+ * Why the steps cannot have a rollout of their own now.
+ * @param isParallel whether the gate `parallel-rollouts` is raised
+ */
+export function startRefusal(
+  rollouts: readonly UnfinishedRollout[],
+  change: Change,
+  routers: readonly RouterView[],
+  isParallel: boolean,
+): QuorateError | null {
+  for (const unfinished of rollouts) {
+    const shared = isParallel ? sharedPart(unfinished, change, routers) : undefined;
+    if (shared !== undefined || !isParallel) return overlapError(unfinished.rollout, shared);
+  }
+  return rollouts.length >= unfinishedMax ? tooManyRolloutsError() : null;
+}

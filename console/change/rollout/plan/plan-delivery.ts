@@ -1,0 +1,312 @@
+/**
+ * Plans how a change reaches the routers: at once or in stages, or not at all if the policy or an unfinished rollout forbids
+ * it. It changes nothing, and prints nothing.
+ */
+
+import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { overlapError } from '../../../../messaging/rules/rollout/report-verdict.js';
+import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { isDisabledRouter, routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
+import type { StageSize } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { stageBeginnings } from '../../../../messaging/rules/rollout/windows.js';
+import { idsOf, isWellIn } from '../../../../messaging/rules/rollout-policy/admission.js';
+import { limitedRouters, routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
+import {
+  repeatedChange,
+  repetitionRefusal,
+  skippedRouters,
+} from '../../../../messaging/rules/rollout-policy/failed-changes.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
+import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
+import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
+import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
+import type { FailedChange } from '../../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
+import { settledRouters } from '../../../client/read-routers.js';
+import { loadFiles } from '../../../contents/download.js';
+import type { Step } from '../../reconcile/step.js';
+import type { DriveSettings } from '../drive/drive.js';
+import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';
+import { blindSpotWarnings } from './blind-spots.js';
+import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
+import { newRulesIn, withDeliveredRules } from './delivered-rules.js';
+import type { Change } from './edit-plan.js';
+import { lockRefusal, startRefusal } from './in-the-way.js';
+import { type LostServices, lossText, lostServices } from './lost-services.js';
+import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
+import { firstConfigsError, nounOf } from './refusal-text.js';
+import { planWithReturn } from './replace.js';
+import { type FleetChange, fleetOf } from './split-stages.js';
+import type { StagePlan } from './stage-plan.js';
+import { stageSlipRefusal } from './stage-selectors.js';
+
+/** What a write has to respect. */
+export interface RolloutState {
+  readonly client: ApiClient;
+  readonly leader: NodeStatus;
+  /** Null if there is none, or if the write overrides it. */
+  readonly policy: CurrentPolicy | null;
+  readonly isOverride: boolean;
+  readonly unfinished: readonly UnfinishedRollout[];
+}
+
+/** Requests the policy and the rollout only if the leader's status shows them, which saves requests. */
+export async function readRolloutState(
+  client: ApiClient,
+  { overridePolicy }: { readonly overridePolicy?: string | undefined } = {},
+  status?: NodeStatus,
+): Promise<RolloutState> {
+  const leader = status ?? (await client.request('status.get', {}, { node: 'leader' }));
+  const isOverride = overridePolicy !== undefined;
+  const view =
+    leader.rolloutPolicy == null || isOverride ? null : await client.request('rollout.get', { policy: true });
+  const policy = view?.policy?.current ?? null;
+  return { client, leader, policy, isOverride, unfinished: await unfinishedRollouts(client, leader) };
+}
+
+export interface Staging extends DriveSettings {
+  readonly sizes: readonly StageSize[];
+  readonly bakeMs: number;
+  readonly tolerate?: string;
+  readonly spread?: string | undefined;
+  /** True if no flag insists on stages. They are then used only for routers that get new data. */
+  readonly isOptional?: boolean;
+  /** True for the default stages of a cluster without a policy. */
+  readonly isImplied?: boolean;
+  /** The position of the change that the rollout takes back. */
+  readonly undoes?: string;
+}
+
+export interface DeliveryOptions {
+  /** The stages that are asked for, if any. */
+  readonly staging?: Staging | null;
+  /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
+  readonly guardsServices?: boolean;
+  /** Set if the writes are a copy of a model. Its routers have had their configs, so they may get them back together. */
+  readonly isCopy?: boolean | undefined;
+  /** Whether an operator asks for another attempt at a change that has failed. */
+  readonly retry?: boolean | undefined;
+  /** The words of the command, which a remedy repeats. */
+  readonly args?: readonly string[] | undefined;
+}
+
+export interface StagedWrite extends Staging {
+  readonly steps: readonly Step[];
+  readonly planned: StagePlan;
+  readonly input: string;
+  readonly retry: boolean;
+  /** The id of the stalled rollout whose place it takes. */
+  readonly replaces?: string | undefined;
+  /** When each stage can begin, if any has to wait for a window. */
+  readonly beginsAt?: readonly number[] | undefined;
+}
+
+export interface Delivery {
+  /** Absent if the change is written at once. */
+  readonly staged?: StagedWrite;
+  /** Why the change must not be written: the policy, an unfinished rollout, or required stages that cannot be planned. */
+  readonly refusal?: QuorateError;
+  /** The routers that a write without stages stops, if they are several. */
+  readonly stopping?: readonly string[];
+  readonly lostServices?: LostServices | undefined;
+  /** Why stages that were asked for are not needed. */
+  readonly note?: string;
+  readonly warnings: readonly string[];
+}
+
+/** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
+export async function planDelivery(
+  state: RolloutState,
+  change: Change,
+  options: DeliveryOptions = {},
+): Promise<Delivery> {
+  const { client } = state;
+  const { staging } = options;
+  const { replacement } = change;
+  const replaced = state.unfinished.find(({ rollout }) => rollout.id === replacement?.replaces);
+  const { policy, unfinished } = withoutRollouts(state, replaced ? [replaced] : []);
+  const locked = lockRefusal(unfinished, change);
+  if (locked !== null) return refused(locked);
+  const lost = lostServices(change.before, change.after);
+  const withLoss = (plan: Delivery): Delivery =>
+    lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
+  const isFlexible = staging?.isImplied === true && staging.isOptional === true && replacement === undefined;
+  const isSmall = isFlexible && (lost?.cutOff.length ?? 0) < 2 && !concernsSeveral(change);
+  if (staging == null || change.steps.length === 0 || isSmall)
+    return withLoss(await planAtOnce(state, change, options));
+
+  const routers = withDisabledRefused(await expectedRouters(client, change), change);
+  const blocked = startRefusal(unfinished, change, routers, state.leader.gates.includes('parallel-rollouts'));
+  const tested = new Set(
+    unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
+  );
+  const fleet = { ...change, ...staging, routers, tested, at: staging.now ? undefined : state.leader.at };
+  const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
+  const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
+  const input = {
+    ...fleet,
+    policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
+    cutOff,
+    retry: options.retry === true,
+    lacksContents: !state.leader.gates.includes('contents'),
+  };
+  const isWanted = isFlexible
+    ? hasTester(fleet)
+    : policy === null || replacement !== undefined || usesStages(input, { isBlocked: blocked !== null });
+  // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
+  const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
+  if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
+    return withLoss(atOnce);
+  const slip = stageSlipRefusal({ ...fleet, policy });
+  if (slip !== null) return refused(slip);
+  const failures = replacement?.failures ?? (await readFailures(state));
+  try {
+    const attempt = { ...input, failures, holders: replacement?.holders };
+    const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
+    if (planned === null && replaced) throw overlapError(replaced.rollout);
+    if (planned !== null) {
+      if (blocked !== null) throw blocked;
+      const staged = {
+        ...staging,
+        steps: change.steps,
+        input: change.input,
+        retry: input.retry,
+        planned,
+        replaces: replacement?.replaces,
+        beginsAt: beginningsOf(planned, fleet),
+      };
+      const warnings = [
+        ...(policy === null ? stageWarnings(planned, routers) : []),
+        ...blindSpotWarnings(planned.plan.stages, { stages: staging.sizes.length, bakeMs: staging.bakeMs }, routers),
+      ];
+      return withLoss({ staged, warnings });
+    }
+  } catch (error) {
+    if (!(error instanceof QuorateError)) throw error;
+    const { code, message } = error;
+    const isNew = repeatedChange(failures, change, change.input) === undefined;
+    const isUnstageable = unstageableCodes.includes(code) || (code === 'policy-violation' && isNew);
+    if (!isUnstageable || isWanted) return refused(error);
+    const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
+    return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
+  }
+  const note = 'No stages: the change concerns no router that has connected and stays in service.';
+  return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
+}
+
+function beginningsOf({ plan }: StagePlan, { after, routers, bakeMs, at }: FleetChange & Pick<Staging, 'bakeMs'>) {
+  const [entities, { isOnline }] = [routersById(after), fleetOf(routers)];
+  const windows = plan.stages.map((ids) => ids.filter(isOnline).map((id) => windowsOf(entities.get(id))));
+  return at === undefined ? undefined : stageBeginnings(windows, bakeMs, at);
+}
+
+const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
+
+/** One change may bring a rule together with its config. */
+async function expectedRouters(client: ApiClient, change: Change): Promise<readonly RouterView[]> {
+  await loadFiles(client, [...new Set(newRulesIn(change).values())]);
+  return withDeliveredRules(await settledRouters(client), change);
+}
+
+/** A new leader lists a disabled router as merely offline, until that router calls. It cannot return to test a change. */
+function withDisabledRefused(routers: readonly RouterView[], { before }: Change): readonly RouterView[] {
+  const held = routersById(before);
+  const refused = new QuorateError('access-denied', 'the router is disabled').toWire();
+  return routers.map((view) => (!view.online && isDisabledRouter(held.get(view.id)) ? { ...view, refused } : view));
+}
+
+/** The state as if these rollouts had ended, so that they neither lock entities nor reserve routers. */
+export function withoutRollouts(state: RolloutState, ended: readonly UnfinishedRollout[]): RolloutState {
+  const { policy } = state;
+  const unfinished = state.unfinished.filter((each) => !ended.includes(each));
+  const isOf = (id: string | undefined) => ended.some(({ rollout }) => rollout.id === id || unfinished.length === 0);
+  const used = (policy?.allowance.used ?? []).flatMap((each) =>
+    isOf(each.rollout) ? (each.forMs === null ? [] : { router: each.router, forMs: each.forMs }) : each,
+  );
+  return { ...state, unfinished, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
+}
+
+const unstageableCodes = ['check-failed', 'too-large', 'rollout-running'];
+
+async function readFailures({ client, leader, isOverride }: RolloutState): Promise<readonly FailedChange[]> {
+  if (isOverride || (leader.lastRollout ?? leader.rollout) === undefined) return [];
+  return (await client.request('rollout.get', {})).rollout?.failures ?? [];
+}
+
+/**
+ * The routers that lose all services through their own step, so that a stage can show the harm. Access policies and
+ * services are written last. If other routers need those writes to keep a service, stages would cut them off too.
+ */
+function cutOffInStages({ before, after }: Change, lost: LostServices | undefined): readonly string[] {
+  if (!lost?.cutOff.length) return [];
+  const early = [...before.filter(({ kind }) => kind !== 'router'), ...routersById(after).values()];
+  const cutOff = lostServices(before, early)?.cutOff ?? [];
+  const forGood = new Set(lost.cutOff);
+  return cutOff.every((id) => forGood.has(id)) ? cutOff : [];
+}
+
+/** What a policy would refuse in these stages. */
+function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly RouterView[]): readonly string[] {
+  const fleet = fleetOf(routers);
+  const skipped = skippedRouters(repeated, plan.stages, isWellIn(fleet));
+  const silent = stopped.filter((id) => !fleet.isOnline(id));
+  return [
+    ...naming(skipped, (names) => `this change failed on ${names}, now offline or unhealthy; it risks another router`),
+    ...naming(silent, (names) => `this stops ${names}; an offline router may still serve, and no stage can notice`),
+  ];
+}
+
+async function planAtOnce(
+  state: RolloutState,
+  change: Change,
+  { retry, args, staging, isCopy }: DeliveryOptions,
+  known?: readonly RouterView[],
+): Promise<Delivery> {
+  const { client, leader, policy } = state;
+  const { before, after } = change;
+  const failures = policy?.retry === 'manual' ? await readFailures(state) : [];
+  const repetition = repetitionRefusal(repeatedChange(failures, change), { policy, retry });
+  if (repetition !== null) return refused(repetition);
+  const limit = policy?.allowance.limit ?? Infinity;
+  const firsts = configuredRouters(after);
+  for (const id of configuredRouters(before)) firsts.delete(id);
+  const limited = limitedRouters(before, after);
+  if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
+  // Stages apply to `create` and `import` too, but those commands have no steps that could be staged.
+  const missed = change.steps.length === 0 && !isCopy ? staging : null;
+  // A leader that is still finding out which routers are online delays only a write that depends on the answer.
+  const isDecisive =
+    policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;
+  if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
+  const routers = known ?? (await expectedRouters(client, change));
+  const impact = impactOf({ before, after, policy, routers });
+  const refusal = policy
+    ? atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster })
+    : staging?.isImplied && stopRefusal({ before, after, routers, sizes: staging.sizes });
+  if (refusal) return refused(refusal);
+  const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
+  const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
+  if (missed && running.length > (policy ?? impliedPolicy({ ...change, ...missed, routers })).allowance.limit)
+    return refused(firstConfigsError(running));
+  const effects = routerEffects(before, after);
+  const given = routers.filter(({ id }) => effects.get(id)?.changedTypes.length);
+  const away = given.some(({ online }) => online) ? [] : idsOf(given);
+  const stops = `this STOPS ${stopping.length} ${nounOf(stopping, routers)}s`;
+  const gives = `this gives ${running.length} running routers`;
+  const warnings = [
+    ...naming(away, (names) => `no online router gets the new data; it waits, untried, for the return of ${names}`),
+    ...naming(stopping, (names) => `${stops} (${names}): they are disabled, deleted or left without a config`),
+    ...naming(
+      running.length > limit ? running : [],
+      (names) => `${gives} (${names}) their first config at once; \`quorate apply\` can do that in stages`,
+    ),
+  ];
+  return { stopping, warnings };
+}
+
+const configuredRouters = (model: Change['after']): Set<string> =>
+  new Set(model.flatMap((each) => (each.kind === 'router' && configIdsOf(each).length > 0 ? each.id : [])));
+
+const naming = (ids: readonly string[], sentence: (names: string) => string): readonly string[] =>
+  ids.length === 0 ? [] : [sentence(namesText(ids, ids.length))];

@@ -1,0 +1,102 @@
+/** Words that the refusals of the planner and of the rollout policy share. Pure. */
+
+import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { formatDuration, plural } from '../../../../messaging/util/words.js';
+import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { isPaused, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
+import { type FleetChange, fleetOf } from './split-stages.js';
+
+export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {
+  return ids.every(fleetOf(routers).isOnline) ? 'online router' : 'router';
+}
+
+/** The policy that the leader enforces, if there is one. */
+export const enforced = (policy: FleetChange['policy']) => (policy?.isImplied ? null : (policy ?? null));
+
+/** The flags that write a change at once. */
+export const withoutStagesUnder = (policy: FleetChange['policy']): string =>
+  enforced(policy) ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
+
+export function tooManyStoppedError(
+  routers: readonly string[],
+  input: Pick<FleetChange, 'after' | 'policy' | 'routers'>,
+): QuorateError {
+  const names = namesText(routers, routers.length);
+  return new QuorateError(
+    'check-failed',
+    `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
+    `Nothing was changed. ${stopRemedy(routers, input)}`,
+  );
+}
+
+export function firstConfigsError(routers: readonly string[]): QuorateError {
+  return new QuorateError(
+    'check-failed',
+    `this gives ${routers.length} running routers (${namesText(routers, routers.length)}) their first config at once`,
+    'Nothing was changed. Use `quorate apply -f FILE`, which does that in stages. To give it to all of them at once, add `--stages none`.',
+  );
+}
+
+/** How to stop routers on purpose. An override would also take the stages from the rest of the change. */
+export function stopRemedy(
+  stopped: readonly string[],
+  { after, policy }: Pick<FleetChange, 'after' | 'policy'>,
+): string {
+  const remaining = routersById(after);
+  const deleted = stopped.filter((id) => !remaining.has(id));
+  if (deleted.length > 0)
+    return `To remove ${namesText(deleted, deleted.length)} for good, let an administrator run \`quorate routers retire ID\` for each, and then repeat the command.`;
+  const how =
+    policy && enforced(policy)
+      ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
+      : 'with `--stages none`';
+  return `If files are missing, apply the whole folder. If the routers move to another config type, add its config and its rule first, and remove the former config afterwards. If the stop is intended, do it separately, ${how}.`;
+}
+
+/**
+ * A pause holds back the command that has begun the rollout too, because a pipeline runs it again and again.
+ * @param untilStage the stage after which this command would pause
+ */
+export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): QuorateError | null {
+  const { title, name, stage, stages } = rollout;
+  const command = (verb: string) => `\`quorate rollout ${verb}${name === undefined ? '' : ` ${shellOperands(name)}`}\``;
+  if (!isPaused(rollout) || stage >= untilStage) return null;
+  return new QuorateError(
+    'rollout-running',
+    `the rollout of ${title} is paused after stage ${stage} of ${stages.length}`,
+    {
+      remedy: `Nothing was changed. Continue it with ${command('resume')}, or undo it with ${command('abort')}.`,
+    },
+  );
+}
+
+/** Completes the remedy of a refusal that only the default stages cause. */
+export function namingNoStages(refusal: QuorateError): QuorateError {
+  const { remedy } = refusal;
+  const flag = withoutStagesUnder(null);
+  if (remedy.includes(flag)) return refusal;
+  return QuorateError.fromWire({
+    ...refusal.toWire(),
+    remedy: `${remedy} To give the change to all routers at once, add ${flag}.`,
+  });
+}
+
+/** Ends the advice to repeat a change that has failed or was aborted. */
+export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy'>): string {
+  return rolloutPolicy?.retry === 'manual' ? ' with `--retry-failed`' : '';
+}
+
+/** The ways to make a change that no online router can try, the safest first. */
+export function noCanaryRemedy(offline: readonly string[], planned: FleetChange['policy']): string {
+  const policy = enforced(planned);
+  const atOnce = `To give the change to all routers at once, add ${withoutStagesUnder(policy)}${policy ? ', which needs admin access' : ''}.`;
+  if (offline.length === 0) return `See \`quorate routers\`. ${atOnce}`;
+  const wait = `Repeat the command when ${offline.length > 1 ? 'one of ' : ''}${namesText(offline, offline.length)} is online: see \`quorate routers\`.`;
+  const slowly = policy
+    ? ` Or change ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}, with \`--stages none\`.`
+    : '';
+  return `${wait}${slowly} ${atOnce}`;
+}

@@ -1,0 +1,27 @@
+/** Names the edits by hand that a change will replace. Pure. */
+import { driftText, reportOf } from '../../../messaging/rules/rollout/programs.js';
+import { touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
+import { plural } from '../../../messaging/util/words.js';
+import type { RouterView } from '../../../messaging/wire/schemas/router.js';
+import type { Change } from '../rollout/plan/edit-plan.js';
+
+const namedMax = 10;
+
+export function handEditWarnings(
+  routers: readonly RouterView[],
+  change: Pick<Change, 'before' | 'after'>,
+): readonly string[] {
+  if (routers.length === 0) return [];
+  const touchedOn = touchedTypesIn(change);
+  const found = routers.flatMap((view) => {
+    const { drift, programs = [] } = reportOf(view) ?? {};
+    const edited = programs.flatMap(({ hasDrifted, types }) => (hasDrifted ? types : []));
+    if (drift === undefined || !touchedOn(view.id).some((type) => edited.includes(type))) return [];
+    const copy = drift.keptIn ? `; the agent keeps edited contents in ${drift.keptIn.join(', ')}` : '';
+    return `the change replaces what was changed by hand on ${view.id}: ${driftText(drift)}${copy}`;
+  });
+  const others = found.length - namedMax;
+  if (others <= 0) return found;
+  const rest = `it also replaces edits on ${plural(others, 'other router')}; see \`quorate routers --offline\``;
+  return [...found.slice(0, namedMax), rest];
+}

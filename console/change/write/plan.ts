@@ -1,0 +1,104 @@
+/** The plan of every write of the model, whichever command or dialog it comes from. It changes nothing, and prints nothing. */
+
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
+import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
+import { lockedPart } from '../rollout/plan/in-the-way.js';
+import type { Delivery } from '../rollout/plan/plan-delivery.js';
+import { planDelivery, type RolloutState, withoutRollouts } from '../rollout/plan/plan-delivery.js';
+import { namingNoStages, pausedRefusal } from '../rollout/plan/refusal-text.js';
+import { asReplacement } from '../rollout/plan/replace.js';
+import { writeChecks } from './checks.js';
+import type { Author, Intent } from './intent.js';
+
+export interface WritePlan extends Delivery {
+  /** The rollouts that deliver all that the command asks for. It only continues or follows them. */
+  readonly continues?: readonly UnfinishedRollout[];
+  /** The rollouts that must be aborted first. That changes the model, so the write is then planned again. */
+  readonly aborts?: readonly UnfinishedRollout[] | undefined;
+  /** Only in a dry run: why an unfinished rollout would refuse the write now. */
+  readonly blockedBy?: QuorateError;
+}
+
+/** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
+export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
+  const own = ownRollout(state, intent);
+  // Other changes may have been made since, which the same files now take back.
+  const standing = intent.files?.standings.find(({ unfinished }) => unfinished === own);
+  const isCompared = standing !== undefined && standing.delivered.size > 0 && standing.contradicted.length === 0;
+  const continues = own && !isCompared ? [own] : deliveringAll(intent);
+  if (continues.length > 0) {
+    const refusals = continues.map(({ rollout }) => pausedRefusal(rollout, intent.staging?.untilStage));
+    const [refusal] = refusals;
+    return refusal && refusals.every(Boolean) ? { continues, refusal, warnings: [] } : { continues, warnings: [] };
+  }
+  const plan = await planNewWrite(state, intent, author);
+  if (plan.refusal === undefined || !intent.staging?.isImplied) return plan;
+  const atOnce = await planNewWrite(state, { ...intent, staging: null }, author);
+  return atOnce.refusal ? plan : { ...plan, refusal: namingNoStages(plan.refusal) };
+}
+
+/** A dry run does not fail for a rollout that is in its way, because that may have ended when the change is made. */
+export async function planDryRun(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
+  const { refusal, ...plan } = await planWrite(state, intent, author);
+  if (refusal === undefined || plan.continues) return plan;
+  if (state.unfinished.length === 0) return { ...plan, refusal };
+  const files = intent.files && { ...intent.files, standings: [], replaced: undefined };
+  const alone = await planWrite(withoutRollouts(state, state.unfinished), { ...intent, files }, author);
+  return alone.refusal ? alone : { ...alone, blockedBy: refusal };
+}
+
+/** The rollouts to which files leave something, if nothing else is left. */
+function deliveringAll({ files, writes }: Intent): readonly UnfinishedRollout[] {
+  if (
+    !files ||
+    files.replaced ||
+    writes.length > 0 ||
+    files.standings.some(({ contradicted }) => contradicted.length > 0)
+  )
+    return [];
+  return files.standings.flatMap(({ unfinished, delivered }) => (delivered.size > 0 ? unfinished : []));
+}
+
+async function planNewWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
+  const wanted = intent.change
+    ? { ...intent.change, input: intent.input ?? '' }
+    : await changeOfWrites(state, intent.writes);
+  const { files } = intent;
+  const inTheWay = author.mayAbort ? state.unfinished.filter((each) => getsOtherValues(each, intent, wanted)) : [];
+  const aborts = inTheWay.length > 0 ? inTheWay : undefined;
+  const change = (files?.replaced && asReplacement(files.replaced, wanted, files.held)) || wanted;
+  const delivery = aborts ? { warnings: [] } : await deliveryOf(state, change, intent, author);
+  const facts = { state: withoutRollouts(state, inTheWay), intent, change, delivery, author };
+  const findings = (await Promise.all(Object.values(writeChecks).map((check) => check.run(facts)))).flat();
+  const refusal = findings.find((each) => each instanceof QuorateError);
+  const warnings = findings.filter((each) => typeof each === 'string');
+  return refusal === undefined ? { ...delivery, aborts, warnings } : { refusal, warnings };
+}
+
+/** The unfinished rollout, if an earlier run of the same command has begun it. */
+export function ownRollout(
+  { unfinished }: RolloutState,
+  intent: Pick<Intent, 'input' | 'mayContinue'>,
+): UnfinishedRollout | undefined {
+  return unfinished.find(({ rollout }) => intent.mayContinue && rollout.input === intent.input);
+}
+
+function getsOtherValues(unfinished: UnfinishedRollout, { files, claims = [] }: Intent, change: Change): boolean {
+  const standing = files?.standings.find((each) => each.unfinished === unfinished);
+  const stepped = new Set(change.steps.map(({ entity }) => entityKey(entity)));
+  const locked = new Set(unfinished.details.entities);
+  return (
+    Boolean(standing?.contradicted.length) ||
+    lockedPart(unfinished, change) !== undefined ||
+    claims.some((key) => locked.has(key) && !(key.startsWith('router/') && stepped.has(key)))
+  );
+}
+
+function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<Delivery> {
+  const { guardsServices, isCopy, retry } = intent;
+  // Only a rollout can replace another.
+  const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
+  return planDelivery(state, change, { staging, guardsServices, isCopy, retry, args });
+}

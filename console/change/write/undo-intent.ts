@@ -1,0 +1,81 @@
+/** Turns the leader's plan of an undo into an intent, for the command line and the console. */
+
+import { hash } from 'node:crypto';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { formatPosition } from '../../../messaging/wire/position.js';
+import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
+import { stepsOfUndo } from '../rollout/plan/edit-plan.js';
+import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
+import type { Intent } from './intent.js';
+
+export type UndoTarget = Pick<ApiParams<'model.undo'>, 'change' | 'only' | 'overwrite'>;
+
+interface Options {
+  readonly flags: StageFlags & { readonly requestId?: string | undefined };
+  readonly signal: AbortSignal;
+  /** Whether the rollout of an earlier run is continued. */
+  readonly mayContinue?: boolean;
+}
+
+export const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
+
+/** If the leader has not listed the writes, only its own check of the policy applies. @throws QuorateError `check-failed` */
+export async function undoIntent(
+  state: RolloutState,
+  target: UndoTarget,
+  plan: ApiResult<'model.plan-undo'>,
+  { flags: given, signal, mayContinue }: Options,
+): Promise<Intent> {
+  const { client, policy, unfinished } = state;
+  // The way back must be quick, so only a policy or a flag gives it stages.
+  const flags = { ...given, defaultStages: null };
+  const input = hash('sha256', `undo ${target.change} ${target.only === true}`).slice(0, 32);
+  // The leader also knows of conflicts that are not among the listed steps.
+  const locked = plan.obstacles.filter(isRolloutLock).map(entityKey);
+  const common = {
+    isUndo: true,
+    input,
+    mayContinue,
+    retry: flags.retry,
+    claims: [...plan.steps.map(entityKey), ...locked],
+  };
+  if (!plan.mayRun)
+    return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, policy) : null };
+  const pageFrom = (writesFrom: number) =>
+    client.request('model.plan-undo', { ...target, writes: true, writesFrom }, { requestId: flags.requestId, signal });
+  // Only stages need the writes of a large undo.
+  const mayStage = flags.stages != null || (plan.exceedsPolicy === true && policy !== null);
+  const writes = plan.writeCount !== undefined && mayStage ? await readWrites(plan.writeCount, pageFrom) : plan.writes;
+  const staging = stagingOf(flags, writes?.some(({ kind }) => kind === 'config' || kind === 'router') ? policy : null);
+  if (staging === null) return { ...common, writes: writes ?? [] };
+  if (writes === undefined)
+    throw new QuorateError('check-failed', 'this undo is too large for a rollout', {
+      remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`.',
+    });
+  const undoes = formatPosition(plan.change.position);
+  return {
+    ...common,
+    writes,
+    staging: { ...staging, undoes },
+    change: await stepsOfUndo(client, writes, signal),
+  };
+}
+
+/** @throws QuorateError `version-mismatch` */
+async function readWrites(count: number, pageFrom: (from: number) => Promise<ApiResult<'model.plan-undo'>>) {
+  const all: NonNullable<ApiResult<'model.plan-undo'>['writes']> = [];
+  while (all.length < count) {
+    const { writes, writeCount, mayRun } = await pageFrom(all.length);
+    if (!writes?.length || writeCount !== count || !mayRun)
+      throw new QuorateError(
+        'version-mismatch',
+        'the model was changed while the undo was being planned',
+        'Run the undo again.',
+      );
+    all.push(...writes);
+  }
+  return all;
+}

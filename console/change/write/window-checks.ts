@@ -1,0 +1,76 @@
+/** The checks of a write that concern windows and `--now`. */
+
+import { namesText } from '../../../messaging/rules/rollout/reports.js';
+import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { ignoredWindowError, ignoresWindow } from '../../../messaging/rules/rollout/windows.js';
+import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { windowsOf } from '../../../messaging/wire/kinds/window.js';
+import { entityKey } from '../../../messaging/wire/model/entity-key.js';
+import { allOfKind, allRouters } from '../../client/read-routers.js';
+import { sharedPart } from '../rollout/plan/in-the-way.js';
+import type { Facts, Findings, IntendedWrite } from './intent.js';
+
+export const hasWindow = ({ kind, type, patch }: IntendedWrite): boolean =>
+  kind === 'router' && type !== 'deleted' && patch.spec?.['window'] != null;
+
+export async function windowFindings(facts: Facts): Promise<Findings> {
+  const checks = [newWindows, ignoredWindows, hurriedReplacement, hurriedRollouts];
+  return (await Promise.all(checks.map((check) => check(facts)))).flat();
+}
+
+/** Refuses a window before the first write, because the leader would refuse it halfway. */
+async function newWindows({ state: { client, leader }, intent }: Facts): Promise<Findings> {
+  const ids = new Set(intent.writes.filter(hasWindow).map(({ id }) => id));
+  if (ids.size === 0) return [];
+  if (!leader.gates.includes('windows')) return [new QuorateError('gate-closed', 'windows are not enabled yet')];
+  const suspects = (await allRouters(client)).filter((view) => ids.has(view.id) && ignoresWindow(view));
+  const held = routersById(suspects.length > 0 ? await allOfKind(client, 'router') : []);
+  const ignoring = suspects.flatMap(({ id }) => (windowsOf(held.get(id)) ? [] : id));
+  return ignoring.length > 0 ? [ignoredWindowError(ignoring)] : [];
+}
+
+/** A program that takes a change with `--now` takes all its newest data. */
+async function hurriedRollouts({ state, intent, change, author }: Facts): Promise<Findings> {
+  const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
+  const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
+  return waiting.flatMap((each) => {
+    const shared = routers && sharedPart(each, change, routers);
+    return shared
+      ? `with --now, ${shared} also takes what the rollout of ${each.rollout.title} has written for it, without waiting for the window`
+      : [];
+  });
+}
+
+/** A router may have got its window before it turned out not to keep it. */
+async function ignoredWindows({
+  state: { client, leader },
+  change: { before, after },
+  author,
+}: Facts): Promise<Findings> {
+  if (leader.routers.offWindow === undefined || author.isNow) return [];
+  const [entities, effects] = [routersById(after), routerEffects(before, after)];
+  const ids = (await allRouters(client)).flatMap((view) =>
+    effects.has(view.id) && windowsOf(entities.get(view.id)) && ignoresWindow(view) ? view.id : [],
+  );
+  return ids.length > 0
+    ? [
+        `${namesText(ids, ids.length)} will take this change also outside the window: only the agent and \`onConfig\` of 0.13.0 or later keep one`,
+      ]
+    : [];
+}
+
+/** A replacement takes over the values that the files share with its rollout. They may be those of another team. */
+async function hurriedReplacement({ intent: { files }, change, author }: Facts): Promise<Findings> {
+  const standing = files?.standings.find(({ unfinished }) => unfinished === files.replaced);
+  if (!author.isNow || !standing?.unfinished.rollout.waiting) return [];
+  const taken = change.steps.find(({ entity }) => standing.delivered.has(entityKey(entity)));
+  if (taken === undefined) return [];
+  return [
+    new QuorateError(
+      'rollout-running',
+      `--now would also hurry the ${taken.kind} ${taken.entity.name}, which waits for its windows in the rollout of ${standing.unfinished.rollout.title}`,
+      'Nothing was changed. To hurry only the rest, run `quorate rollout abort`, and apply that with `--only` or from its own files. To hurry all of it, apply without --now, and run `quorate rollout resume --now`.',
+    ),
+  ];
+}
