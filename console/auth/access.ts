@@ -7,11 +7,11 @@ import { isToLeafNode, openPastLeafNodes } from '../../messaging/nats/search/pas
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
 import { sessionClientOf } from '../client/leader-search/session-client.js';
-import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
-import { type FolderFlags, folderFlags } from './folder-flags.js';
-import { modeOf } from './mode.js';
+import { type Deployment, type Identity, registrarName, serversOf } from './folder/deployment.js';
+import { type FolderFlags, folderFlags } from './folder/folder-flags.js';
+import { modeOf } from './folder/mode.js';
+import type { AuthStore } from './folder/store.js';
 import type { Revocations } from './operator/revocations.js';
-import type { AuthStore } from './store.js';
 
 export interface Access {
   readonly store: AuthStore;

@@ -2,11 +2,11 @@
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import type { KeyEntry } from '../../messaging/wire/schemas/keys.js';
 import type { Access } from './access.js';
-import type { Deployment, Identity, ManagedRole } from './deployment.js';
 import type { Applied, Reload } from './effect.js';
-import type { Marked } from './model-mark.js';
-import type { AuthStore, NewDeployment } from './store.js';
-import type { EnrolmentToken } from './token.js';
+import type { Marked } from './enrolment/model-mark.js';
+import type { EnrolmentToken } from './enrolment/token.js';
+import type { Deployment, Identity, ManagedRole } from './folder/deployment.js';
+import type { AuthStore, NewDeployment } from './folder/store.js';
 
 /** What a new key of a router may read. Without it, `nextScope` decides. */
 export type WantedScope = 'whole' | 'own' | undefined;

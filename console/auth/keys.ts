@@ -2,10 +2,10 @@
 
 import type { KeyMode } from '../../messaging/nats/credentials/permissions.js';
 import { type Access, connectWith, keyFileOf, registrar } from './access.js';
+import { modeOf } from './folder/mode.js';
 import type { KeyManager, Purpose, Revoked, Target } from './key-manager.js';
 import { withOutsideServers } from './kubernetes-access.js';
-import { modeOf } from './mode.js';
-import { staticKeys } from './static-keys.js';
+import { staticKeys } from './static/static-keys.js';
 
 /** Loads the code for operator mode on demand, because nothing else needs the JWT library. */
 export const operatorMode = (): Promise<typeof import('./operator/index.js')> => import('./operator/index.js');

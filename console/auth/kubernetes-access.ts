@@ -4,9 +4,9 @@ import { lookup } from 'node:dns/promises';
 import { isLoopback } from '../../messaging/nats/credentials/security.js';
 import { tryOr } from '../../messaging/util/try-or.js';
 import type { Access } from './access.js';
-import { serversOf } from './deployment.js';
 import { type ServerEffect, serversIn } from './effect.js';
-import { type KubernetesPlan, outsideHostsOf, readPlan } from './plan-file.js';
+import { serversOf } from './folder/deployment.js';
+import { type KubernetesPlan, outsideHostsOf, readPlan } from './folder/plan-file.js';
 
 /** A damaged plan must not prevent a revocation. */
 export function kubernetesPlanOf({ store }: Pick<Access, 'store'>): KubernetesPlan | null {

@@ -5,7 +5,7 @@ import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import type { PlannedHost } from '../auth/plan-file.js';
+import type { PlannedHost } from '../auth/folder/plan-file.js';
 
 export type IpAddresses = readonly string[] | 'unknown';
 

@@ -8,7 +8,7 @@ import { findNamespace } from '../agent/real-paths.js';
 import { readRecord } from '../agent/record.js';
 import { type ApplyRule, type ApplyRules, checkPathsOf, claimsOf, rulesNeedingRealPaths } from '../agent/rules/rule.js';
 import { startingRules } from '../agent/rules-record.js';
-import { configuredRouter } from '../auth/router-config.js';
+import { configuredRouter } from '../auth/enrolment/router-config.js';
 import type { AgentInstallation, AgentProgram } from './agent-unit.js';
 import { hostConfigPaths, routerFolder, signersFile } from './layout.js';
 

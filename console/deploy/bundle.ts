@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/wire/identifiers.js';
-import { hostSchema } from '../auth/host.js';
+import { hostSchema } from '../auth/folder/host.js';
 
 const fileSchema = (name: RegExp) => z.object({ name: z.string().regex(name), text: z.string(), secret: z.boolean() });
 const plainName = /^\w[\w.-]*$/;

@@ -13,7 +13,7 @@ import { shellOption } from '../../messaging/util/shell-word.js';
 import { parseOrUndefined, tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import { fileNames, hasLeafPortLines } from '../auth/nats-config.js';
+import { fileNames, hasLeafPortLines } from '../auth/static/nats-config.js';
 import { outputOf } from '../local/programs.js';
 import { program } from '../package-paths.js';
 import { ipAddressesOf } from './addresses.js';

@@ -1,10 +1,10 @@
 /** The read-only operator as which root on a host looks at the cluster. Each host has its own, which is revoked with it. */
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { identityOf, wasRevoked } from '../auth/deployment.js';
+import { identityOf, wasRevoked } from '../auth/folder/deployment.js';
+import { hasHostOperator, hostOperatorOf } from '../auth/folder/plan-file.js';
+import type { AuthStore } from '../auth/folder/store.js';
 import { operatorMode } from '../auth/keys.js';
-import { hasHostOperator, hostOperatorOf } from '../auth/plan-file.js';
-import type { AuthStore } from '../auth/store.js';
 
 /** Returns the creds, which are issued on first use. Undefined if the key was revoked, or is not in this folder. */
 export async function hostOperatorCreds(store: AuthStore, id: string, now: number): Promise<string | undefined> {

@@ -3,8 +3,8 @@
 import { fail, ok, warn } from '../../messaging/rules/operations/finding.js';
 import { parseOrUndefined } from '../../messaging/util/try-or.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import { fileNames } from '../auth/nats-config.js';
-import type { PlannedHost } from '../auth/plan-file.js';
+import type { PlannedHost } from '../auth/folder/plan-file.js';
+import { fileNames } from '../auth/static/nats-config.js';
 import { type PackageKind, type Platform, platformFinding, platformIn, platformScript } from './archive.js';
 import { type Installed, occupiedRemedy, recordSchema } from './host-checks.js';
 import * as at from './layout.js';

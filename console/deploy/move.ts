@@ -4,8 +4,8 @@ import { fail, warn } from '../../messaging/rules/operations/finding.js';
 import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { inOrder, plural } from '../../messaging/util/words.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import { FolderError } from '../auth/folder-flags.js';
-import { type HostsPlan, type PlannedHost, stayingHosts } from '../auth/plan-file.js';
+import { FolderError } from '../auth/folder/folder-flags.js';
+import { type HostsPlan, type PlannedHost, stayingHosts } from '../auth/folder/plan-file.js';
 import { type Answers, type Heard, type Sightings, servesAt } from './sightings.js';
 
 export interface Move {

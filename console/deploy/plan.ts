@@ -1,8 +1,8 @@
 import { shellOperands, shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import type { Deployment } from '../auth/deployment.js';
-import { FolderError } from '../auth/folder-flags.js';
-import { type HostsPlan, type PlannedHost, stayingHosts } from '../auth/plan-file.js';
+import type { Deployment } from '../auth/folder/deployment.js';
+import { FolderError } from '../auth/folder/folder-flags.js';
+import { type HostsPlan, type PlannedHost, stayingHosts } from '../auth/folder/plan-file.js';
 import type { Bundle } from './bundle.js';
 import { type Move, moveCommand, sshFlag } from './move.js';
 

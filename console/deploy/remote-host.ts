@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
-import type { PlannedHost } from '../auth/plan-file.js';
+import type { PlannedHost } from '../auth/folder/plan-file.js';
 import { NothingChanged } from '../terminal/refusal.js';
 import { recordSchema } from './host-checks.js';
 import { answerIn, type Observation, observeFrom, stepWords, warningsIn } from './host-steps.js';

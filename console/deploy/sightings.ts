@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { probeServer } from '../../messaging/nats/probes/server-probe.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { serversOf } from '../auth/deployment.js';
+import { serversOf } from '../auth/folder/deployment.js';
 
 /** The statuses of the controllers, or `unknown` if NATS could not be asked. */
 export type Heard = readonly NodeStatus[] | 'unknown';

@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../messaging/files/text-file.js';
-import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../auth/deployment.js';
-import { entriesOf, withEntries } from '../auth/key-entries.js';
-import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../auth/folder/deployment.js';
+import { entriesOf, withEntries } from '../auth/folder/key-entries.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -13,8 +12,9 @@ import {
   type PlannedHost,
   stayingHosts,
   writePlan,
-} from '../auth/plan-file.js';
-import type { AuthStore } from '../auth/store.js';
+} from '../auth/folder/plan-file.js';
+import type { AuthStore } from '../auth/folder/store.js';
+import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
 import { encodeBundle } from './bundle.js';
 import { heldOperatorCreds, hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';

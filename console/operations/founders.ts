@@ -6,9 +6,9 @@ import { tryOr } from '../../messaging/util/try-or.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { folderFlags } from '../auth/folder-flags.js';
-import { readPlan, stayingHosts } from '../auth/plan-file.js';
-import { AuthStore } from '../auth/store.js';
+import { folderFlags } from '../auth/folder/folder-flags.js';
+import { readPlan, stayingHosts } from '../auth/folder/plan-file.js';
+import { AuthStore } from '../auth/folder/store.js';
 import { listed } from '../presentation/format.js';
 
 type Blank = Pick<NodeStatus, 'node' | 'bootstrapExpect'>;

@@ -12,7 +12,7 @@ import { listed } from '../../messaging/util/words.js';
 import { deployVerbs } from '../../messaging/wire/deploy-verbs.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { subjectsOf } from '../../messaging/wire/subjects.js';
-import { folderFlags } from '../auth/folder-flags.js';
+import { folderFlags } from '../auth/folder/folder-flags.js';
 import type { SessionClient } from '../client/leader-search/search.js';
 import { originOf } from '../local/user.js';
 import { refuseWrongName } from '../terminal/confirm.js';

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { serversOf } from '../../console/auth/deployment.js';
+import { serversOf } from '../../console/auth/folder/deployment.js';
+import { AuthStore } from '../../console/auth/folder/store.js';
 import { createOperatorDeployment, natsHostFiles } from '../../console/auth/operator/index.js';
 import { writeFiles } from '../../console/auth/operator/server-files.js';
-import { AuthStore } from '../../console/auth/store.js';
 import { toolPath } from './checkout.js';
 import { reservePort } from './ports.js';
 import { type RunningProcess, startProcess } from './process.js';

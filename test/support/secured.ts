@@ -1,8 +1,8 @@
 /** A nats-server with the configuration that `quorate auth` writes, which accepts only known identities. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { type Deployment, withEnrolment, withIdentity } from '../../console/auth/deployment.js';
-import { AuthStore } from '../../console/auth/store.js';
+import { type Deployment, withEnrolment, withIdentity } from '../../console/auth/folder/deployment.js';
+import { AuthStore } from '../../console/auth/folder/store.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
 import type { Principal } from '../../messaging/nats/credentials/permissions.js';
 import { asRecorded } from '../../messaging/rules/registers/key-register.js';

@@ -3,16 +3,16 @@
 import { listed, plural } from '../../../messaging/util/words.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done, type Output, pending } from '../../terminal/output.js';
-import { authorityWarning, certificateDays, renewAuthority } from '../authority.js';
-import { type Deployment, isOperatorMode } from '../deployment.js';
-import { folderFlags } from '../folder-flags.js';
-import { withServers } from '../host-entries.js';
+import { authorityWarning, certificateDays, renewAuthority } from '../certificates/authority.js';
+import { withPresentCertificates } from '../certificates/leaf-certificates.js';
+import { type Deployment, isOperatorMode } from '../folder/deployment.js';
+import { folderFlags } from '../folder/folder-flags.js';
+import { withServers } from '../folder/host-entries.js';
+import { readPlan } from '../folder/plan-file.js';
+import { AuthStore } from '../folder/store.js';
 import { mergeIfReachable, operatorMode } from '../keys.js';
-import { withPresentCertificates } from '../leaf-certificates.js';
-import { fileNames } from '../nats-config.js';
-import { readPlan } from '../plan-file.js';
-import { reload } from '../reload.js';
-import { AuthStore } from '../store.js';
+import { fileNames } from '../static/nats-config.js';
+import { reload } from '../static/reload.js';
 import { accessOf, type FolderOptions } from './outcome.js';
 
 type CertificateOptions = FolderOptions & { readonly hosts?: string[]; readonly authority: boolean };

@@ -7,15 +7,15 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { type Access, flagsOf, keyPathOf, withControllers } from '../access.js';
-import { known, type ManagedRole, nameSchemaOf, serversOf, wasRevoked } from '../deployment.js';
 import { appliedJson } from '../effect.js';
-import { entriesOf } from '../key-entries.js';
+import { markEnrolled, notEnabled } from '../enrolment/model-mark.js';
+import { encodeToken } from '../enrolment/token.js';
+import { known, type ManagedRole, nameSchemaOf, serversOf, wasRevoked } from '../folder/deployment.js';
+import { entriesOf } from '../folder/key-entries.js';
+import { modeOf } from '../folder/mode.js';
 import type { WantedScope, Who } from '../key-manager.js';
 import { isPortForward } from '../kubernetes-access.js';
-import { modeOf } from '../mode.js';
-import { markEnrolled, notEnabled } from '../model-mark.js';
-import { isCopiedByHand, reloadCommandRemedy } from '../reload.js';
-import { encodeToken } from '../token.js';
+import { isCopiedByHand, reloadCommandRemedy } from '../static/reload.js';
 import { appliedLines, connectionFlags, type FolderOptions, openFolder, refuseWithoutEffect } from './outcome.js';
 
 type AddOptions = FolderOptions &

@@ -23,12 +23,12 @@ import { checkLines, planLines } from '../../terminal/operation-lines.js';
 import type { Output } from '../../terminal/output.js';
 import { StepPrinter } from '../../terminal/step-printer.js';
 import { type Access, flagsOf } from '../access.js';
-import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../controller-checks.js';
-import { askControllers, type ControllerFacts } from '../controllers.js';
-import { wasRevoked } from '../deployment.js';
+import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../controllers/controller-checks.js';
+import { askControllers, type ControllerFacts } from '../controllers/controllers.js';
+import { planKeyOperation, runKeyOperation } from '../controllers/key-operation.js';
 import type { Applied } from '../effect.js';
-import { planKeyOperation, runKeyOperation } from '../key-operation.js';
-import { isCopiedByHand } from '../reload.js';
+import { wasRevoked } from '../folder/deployment.js';
+import { isCopiedByHand } from '../static/reload.js';
 import type { Repetition } from './outcome.js';
 
 export interface KeyPlan {

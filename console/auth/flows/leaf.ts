@@ -7,13 +7,13 @@ import { listed } from '../../../messaging/util/words.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { done, type Output } from '../../terminal/output.js';
 import type { Access } from '../access.js';
-import { inOperatorMode } from '../deployment.js';
+import { withInstalledCertificate } from '../certificates/leaf-certificates.js';
 import { appliedJson } from '../effect.js';
-import { folderFlags } from '../folder-flags.js';
+import { inOperatorMode } from '../folder/deployment.js';
+import { folderFlags } from '../folder/folder-flags.js';
+import { readPlan, stayingHosts } from '../folder/plan-file.js';
 import { operatorMode } from '../keys.js';
-import { withInstalledCertificate } from '../leaf-certificates.js';
-import { fileNames } from '../nats-config.js';
-import { readPlan, stayingHosts } from '../plan-file.js';
+import { fileNames } from '../static/nats-config.js';
 import { appliedLines, exitCodeOf, type FolderOptions, openFolder } from './outcome.js';
 
 export const defaultFolder = '/etc/quorate/leaf';

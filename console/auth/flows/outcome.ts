@@ -5,16 +5,16 @@ import { listed } from '../../../messaging/util/words.js';
 import type { ExitCode } from '../../terminal/context.js';
 import { done, type Output, pending } from '../../terminal/output.js';
 import { type Access, accessTo, flagsOf, keyPathOf } from '../access.js';
-import { type Identity, serversOf } from '../deployment.js';
 import { type Applied, isConfirmed, leafLabel, serversIn, testedSentence } from '../effect.js';
-import { type Folder, FolderError } from '../folder-flags.js';
+import { type Identity, serversOf } from '../folder/deployment.js';
+import { type Folder, FolderError } from '../folder/folder-flags.js';
+import { modeOf } from '../folder/mode.js';
+import { outsideHostsOf, readPlan, stayingHosts } from '../folder/plan-file.js';
+import { AuthStore } from '../folder/store.js';
 import type { Purpose } from '../key-manager.js';
 import { type OpenKeys, openKeys } from '../keys.js';
 import { kubernetesPlanOf } from '../kubernetes-access.js';
-import { modeOf } from '../mode.js';
 import { signingKeyFile } from '../operator/signing-keys.js';
-import { outsideHostsOf, readPlan, stayingHosts } from '../plan-file.js';
-import { AuthStore } from '../store.js';
 
 export type FolderOptions = Folder & { readonly acceptsUntested?: boolean };
 

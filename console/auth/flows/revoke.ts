@@ -7,11 +7,11 @@ import { type CheckFlags, namedInScript } from '../../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { type Output, pending } from '../../terminal/output.js';
 import { type Access, flagsOf } from '../access.js';
-import { keysOf } from '../deployment.js';
 import { appliedJson, isConfirmed } from '../effect.js';
+import { keysOf } from '../folder/deployment.js';
+import { modeOf } from '../folder/mode.js';
 import type { Revoked, Target } from '../key-manager.js';
 import { operatorMode } from '../keys.js';
-import { modeOf } from '../mode.js';
 import { operationLines, planRevocation, type Recorded, showDryRun, takeKey } from './key-workflow.js';
 import {
   appliedLines,

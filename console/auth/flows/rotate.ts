@@ -13,15 +13,15 @@ import type { CheckFlags } from '../../terminal/confirm.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { done, type Output } from '../../terminal/output.js';
 import { type Access, flagsOf, keyPathOf } from '../access.js';
-import { keyLossFindings, reloadFindings } from '../controller-checks.js';
-import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../controllers.js';
-import { identityOf, known } from '../deployment.js';
+import { keyLossFindings, reloadFindings } from '../controllers/controller-checks.js';
+import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../controllers/controllers.js';
 import { type Applied, appliedJson } from '../effect.js';
+import { identityOf, known } from '../folder/deployment.js';
+import { modeOf } from '../folder/mode.js';
+import { kubectlApply, manifestsFileOf } from '../folder/plan-file.js';
 import type { Who } from '../key-manager.js';
 import { type OpenKeys, operatorMode } from '../keys.js';
 import { kubernetesPlanOf } from '../kubernetes-access.js';
-import { modeOf } from '../mode.js';
-import { kubectlApply, manifestsFileOf } from '../plan-file.js';
 import {
   type KeyPlan,
   operationLines,

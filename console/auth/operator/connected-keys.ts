@@ -5,8 +5,8 @@ import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { entryOfJwt } from '../../../messaging/rules/registers/user-jwt.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { Access } from '../access.js';
-import { trustOf } from '../deployment.js';
-import { entriesOf } from '../key-entries.js';
+import { trustOf } from '../folder/deployment.js';
+import { entriesOf } from '../folder/key-entries.js';
 import { readAccount } from './account.js';
 import { connectSystem, gather } from './system.js';
 

@@ -12,11 +12,11 @@ import {
   registrarName,
   systemUser,
   type Trust,
-} from '../deployment.js';
-import { plainHost } from '../host.js';
-import { withServers } from '../host-entries.js';
-import { readPlan } from '../plan-file.js';
-import type { AuthStore } from '../store.js';
+} from '../folder/deployment.js';
+import { plainHost } from '../folder/host.js';
+import { withServers } from '../folder/host-entries.js';
+import { readPlan } from '../folder/plan-file.js';
+import type { AuthStore } from '../folder/store.js';
 import { accountName, beforeAnyPush, clientConnections, scopeOf, signAccount } from './account.js';
 import { withDerivedRoles } from './derived-roles.js';
 import { addIdentity } from './identities.js';

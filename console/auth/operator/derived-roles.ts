@@ -2,7 +2,7 @@
 import type { SigningKey } from '@nats-io/jwt';
 import { publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { AuthStore } from '../store.js';
+import type { AuthStore } from '../folder/store.js';
 import { type AccountState, scopeOf } from './account.js';
 import { signingSeed } from './signing-keys.js';
 

@@ -4,10 +4,10 @@ import { firstOrder, heldBy, isValidKey } from '../../../messaging/rules/registe
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { listed } from '../../../messaging/util/words.js';
 import { type Access, flagsOf } from '../access.js';
-import type { Deployment } from '../deployment.js';
-import { entriesOf, withEntries } from '../key-entries.js';
-import { bundleFileOf, type HostsPlan, hostOperatorOf, readHostsPlan } from '../plan-file.js';
-import type { AuthStore } from '../store.js';
+import type { Deployment } from '../folder/deployment.js';
+import { entriesOf, withEntries } from '../folder/key-entries.js';
+import { bundleFileOf, type HostsPlan, hostOperatorOf, readHostsPlan } from '../folder/plan-file.js';
+import type { AuthStore } from '../folder/store.js';
 import { connectedUsers } from './connected-keys.js';
 import { claimsIn } from './register.js';
 

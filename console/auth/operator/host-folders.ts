@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { inOperatorMode } from '../deployment.js';
-import { plainHost } from '../host.js';
-import { fileNames, hasLeafPortLines } from '../nats-config.js';
-import type { AuthStore } from '../store.js';
+import { inOperatorMode } from '../folder/deployment.js';
+import { plainHost } from '../folder/host.js';
+import type { AuthStore } from '../folder/store.js';
+import { fileNames, hasLeafPortLines } from '../static/nats-config.js';
 import { writeLeafFiles } from './leaf-folder.js';
 import { certificateFiles, leafPortLines, natsHostFiles, writeFiles } from './server-files.js';
 

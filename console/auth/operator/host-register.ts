@@ -7,11 +7,11 @@ import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
 import type { HostEntry, HostRegister } from '../../../messaging/wire/schemas/hosts.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type Access, withControllers } from '../access.js';
-import { type Deployment, identityOf, serversOf, trustOf, wasRevoked } from '../deployment.js';
-import { plainHost } from '../host.js';
-import { serverEntry, withHostEntries } from '../host-entries.js';
-import { entriesOf, withEntries } from '../key-entries.js';
-import { leafEntries } from '../leaf-certificates.js';
+import { leafEntries } from '../certificates/leaf-certificates.js';
+import { type Deployment, identityOf, serversOf, trustOf, wasRevoked } from '../folder/deployment.js';
+import { plainHost } from '../folder/host.js';
+import { serverEntry, withHostEntries } from '../folder/host-entries.js';
+import { entriesOf, withEntries } from '../folder/key-entries.js';
 import {
   entriesOfPlan,
   type HostsPlan,
@@ -21,8 +21,8 @@ import {
   stayingHosts,
   withKnownHosts,
   writePlan,
-} from '../plan-file.js';
-import type { AuthStore } from '../store.js';
+} from '../folder/plan-file.js';
+import type { AuthStore } from '../folder/store.js';
 import { readAccount } from './account.js';
 import { isIssuedTwice, warnOfUnusedKeys, withdrawDisplacedHosts } from './host-conflicts.js';
 import { refusedIn } from './revocations.js';

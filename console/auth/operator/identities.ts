@@ -19,12 +19,12 @@ import {
   principalOf,
   trustOf,
   withIdentity,
-} from '../deployment.js';
-import { FolderError, keyIsTaken, routerHasKey } from '../folder-flags.js';
-import { entriesOf, withEntries } from '../key-entries.js';
+} from '../folder/deployment.js';
+import { FolderError, keyIsTaken, routerHasKey } from '../folder/folder-flags.js';
+import { entriesOf, withEntries } from '../folder/key-entries.js';
+import type { AuthStore } from '../folder/store.js';
 import type { WantedScope } from '../key-manager.js';
-import { fileNames } from '../nats-config.js';
-import type { AuthStore } from '../store.js';
+import { fileNames } from '../static/nats-config.js';
 import { readAccount } from './account.js';
 import { requireDerivedRole } from './derived-roles.js';
 import type { RecordedKey } from './register.js';

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { keepAside } from '../../../messaging/files/keep-aside.js';
 import { type NamedText, presentTexts } from '../../../messaging/files/written-files.js';
 import { ignoringErrors } from '../../../messaging/util/try-or.js';
-import { fileNames } from '../nats-config.js';
-import type { AuthStore } from '../store.js';
-import { writtenLeafFiles } from '../upgrade-folder.js';
+import type { AuthStore } from '../folder/store.js';
+import { writtenLeafFiles } from '../folder/upgrade-folder.js';
+import { fileNames } from '../static/nats-config.js';
 
 export const linkFile = 'link.creds';
 

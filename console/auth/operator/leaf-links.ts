@@ -9,7 +9,7 @@ import { leafServerName } from '../../../messaging/wire/schemas/hosts.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf } from '../access.js';
 import { type Applied, leafLabel, serversIn } from '../effect.js';
-import { entriesOf } from '../key-entries.js';
+import { entriesOf } from '../folder/key-entries.js';
 import { connectedUsers, type Presence } from './connected-keys.js';
 import { linkFile } from './leaf-folder.js';
 import { claimsIn } from './register.js';

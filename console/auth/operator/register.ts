@@ -14,9 +14,9 @@ import {
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../messaging/wire/schemas/keys.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
-import { isQuorumHeard } from '../controller-checks.js';
-import { entriesOf, withEntries } from '../key-entries.js';
-import type { AuthStore } from '../store.js';
+import { isQuorumHeard } from '../controllers/controller-checks.js';
+import { entriesOf, withEntries } from '../folder/key-entries.js';
+import type { AuthStore } from '../folder/store.js';
 import { refreshBundles } from './stored-bundles.js';
 
 export type RecordedKey = Pick<KeyEntry, 'role' | 'name' | 'publicKey'>;

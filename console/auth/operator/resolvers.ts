@@ -7,8 +7,8 @@ import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js'
 import { isJwtSignedBy } from '../../../messaging/nats/credentials/nkeys.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import type { Access } from '../access.js';
-import { type Trust, trustOf } from '../deployment.js';
 import type { Applied } from '../effect.js';
+import { type Trust, trustOf } from '../folder/deployment.js';
 import { type AccountState, readAccount } from './account.js';
 import { connectSystem, gather, pushInbox, updateSubject } from './system.js';
 

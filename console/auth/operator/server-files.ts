@@ -4,12 +4,12 @@
 import { join } from 'node:path';
 import { isLoopback } from '../../../messaging/nats/credentials/security.js';
 import { isValidKey } from '../../../messaging/rules/registers/key-register.js';
-import { makeServerCertificate } from '../certificate.js';
-import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';
-import { hostAndPort, plainHost } from '../host.js';
-import { entriesOf } from '../key-entries.js';
-import { fileNames, limitLines, tlsLines } from '../nats-config.js';
-import type { AuthStore } from '../store.js';
+import { makeServerCertificate } from '../certificates/certificate.js';
+import { inOperatorMode, type OperatorDeployment, type Trust } from '../folder/deployment.js';
+import { hostAndPort, plainHost } from '../folder/host.js';
+import { entriesOf } from '../folder/key-entries.js';
+import type { AuthStore } from '../folder/store.js';
+import { fileNames, limitLines, tlsLines } from '../static/nats-config.js';
 import { accountName, beforeAnyPush, readAccount, signAccount } from './account.js';
 import { mergeRevocations, revocationsOf, withLevel } from './revocations.js';
 import { signingSeed, witnessKey } from './signing-keys.js';

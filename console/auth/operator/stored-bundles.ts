@@ -4,8 +4,8 @@ import { readTextFile } from '../../../messaging/files/text-file.js';
 import { parseOrUndefined } from '../../../messaging/util/try-or.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Access } from '../access.js';
-import { inOperatorMode } from '../deployment.js';
-import { bundleFileOf, readPlan } from '../plan-file.js';
+import { inOperatorMode } from '../folder/deployment.js';
+import { bundleFileOf, readPlan } from '../folder/plan-file.js';
 import { forNewServer } from './server-files.js';
 
 const bundleSchema = z.looseObject({ account: z.string(), natsState: z.tuple([z.looseObject({ text: z.string() })]) });

@@ -3,7 +3,7 @@ import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js'
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { type Access, connectWith, registrar } from '../access.js';
-import { systemUser } from '../deployment.js';
+import { systemUser } from '../folder/deployment.js';
 
 export const updateSubject = '$SYS.REQ.CLAIMS.UPDATE';
 

@@ -1,8 +1,8 @@
 /** `quorate auth` chooses its cluster by a key folder, which may not be that of the selected context or cluster name. */
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import { serversOf } from '../../auth/deployment.js';
-import { AuthStore } from '../../auth/store.js';
+import { serversOf } from '../../auth/folder/deployment.js';
+import { AuthStore } from '../../auth/folder/store.js';
 import { contextsPath, isOfStore, readContexts } from '../../session/contexts.js';
 import { usageError } from '../../terminal/context.js';
 import { folderSetting, reachSetting } from '../flags/deployment.js';

@@ -5,7 +5,7 @@
 
 import { devNull } from 'node:os';
 import { dirname } from 'node:path';
-import { AuthStore } from '../../auth/store.js';
+import { AuthStore } from '../../auth/folder/store.js';
 import { splitWords } from '../../local/split-words.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { usageError } from '../../terminal/context.js';

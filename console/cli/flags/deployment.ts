@@ -1,9 +1,9 @@
 /** Flags and arguments of `quorate auth` and `quorate deploy`, which share the folder of keys. */
 
 import * as z from 'zod';
-import { managedRoles, nameSchemaOf } from '../../auth/deployment.js';
-import { defaultFolder } from '../../auth/folder-flags.js';
-import { hostSchema } from '../../auth/host.js';
+import { managedRoles, nameSchemaOf } from '../../auth/folder/deployment.js';
+import { defaultFolder } from '../../auth/folder/folder-flags.js';
+import { hostSchema } from '../../auth/folder/host.js';
 import { choice, list, path, text } from '../../formats/value-schemas.js';
 import {
   connectionSettings,

@@ -1,5 +1,5 @@
 import { readGiven } from '../../../messaging/files/given-file.js';
-import type { EnrolmentToken } from '../../auth/token.js';
+import type { EnrolmentToken } from '../../auth/enrolment/token.js';
 import { anyText } from '../../formats/value-schemas.js';
 import { usageError } from '../../terminal/context.js';
 import { fileSetting, setting } from '../config/common.js';
@@ -27,6 +27,6 @@ export async function givenToken({ token, tokenFrom }: SettingValues<typeof toke
       'exactly one of --token and --token-from is needed',
       'Give the token that `quorate auth enrol` printed.',
     );
-  const { decodeToken } = await import('../../auth/token.js');
+  const { decodeToken } = await import('../../auth/enrolment/token.js');
   return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
 }

@@ -5,7 +5,7 @@
 
 import type { z } from 'zod';
 import { plainWords } from '../../../messaging/util/schema-problem.js';
-import { defaultFolder, type Folder, FolderError, folderFlags } from '../../auth/folder-flags.js';
+import { defaultFolder, type Folder, FolderError, folderFlags } from '../../auth/folder/folder-flags.js';
 import { type ClientSettings, type Session, withSession } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import type { clientSettings } from '../config/common.js';

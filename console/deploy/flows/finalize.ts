@@ -4,7 +4,7 @@ import { worseFindings } from '../../../messaging/rules/operations/confirmed-pla
 import { fail, ok } from '../../../messaging/rules/operations/finding.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { isConfirmed, testedSentence } from '../../auth/effect.js';
-import { folderFlags } from '../../auth/folder-flags.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
 import { openKeys } from '../../auth/keys.js';
 import { confirm } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';

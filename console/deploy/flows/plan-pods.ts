@@ -9,11 +9,11 @@ import {
 } from '../../../messaging/rules/operations/server-versions.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
-import { identityOf, inOperatorMode } from '../../auth/deployment.js';
-import { folderFlags } from '../../auth/folder-flags.js';
+import { identityOf, inOperatorMode } from '../../auth/folder/deployment.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
+import { type KubernetesPlan, type Plan, votersMax } from '../../auth/folder/plan-file.js';
+import type { AuthStore } from '../../auth/folder/store.js';
 import { operatorMode } from '../../auth/keys.js';
-import { type KubernetesPlan, type Plan, votersMax } from '../../auth/plan-file.js';
-import type { AuthStore } from '../../auth/store.js';
 import { factsOf } from '../../session/cluster-view.js';
 import { earlierMembersFinding } from '../rolling/upgrade-path.js';
 import type { Heard } from '../sightings.js';

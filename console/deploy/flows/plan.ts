@@ -3,10 +3,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/deployment.js';
 import { accessOf, type FolderOptions } from '../../auth/flows/outcome.js';
-import { folderFlags } from '../../auth/folder-flags.js';
-import { mergeIfReachable, operatorMode } from '../../auth/keys.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../../auth/folder/deployment.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -19,8 +18,9 @@ import {
   stayingHosts,
   votersMax,
   writePlan,
-} from '../../auth/plan-file.js';
-import { AuthStore } from '../../auth/store.js';
+} from '../../auth/folder/plan-file.js';
+import { AuthStore } from '../../auth/folder/store.js';
+import { mergeIfReachable, operatorMode } from '../../auth/keys.js';
 import { plural } from '../../presentation/format.js';
 import { type ConfirmFlags, namedInScript } from '../../terminal/confirm.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';

@@ -3,12 +3,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import type { Access } from '../../auth/access.js';
-import { serversOf } from '../../auth/deployment.js';
-import { folderFlags } from '../../auth/folder-flags.js';
+import { serversOf } from '../../auth/folder/deployment.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
+import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../auth/folder/plan-file.js';
+import type { AuthStore } from '../../auth/folder/store.js';
 import { answeringServers } from '../../auth/keys.js';
 import { accountName } from '../../auth/operator/account.js';
-import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts } from '../../auth/plan-file.js';
-import type { AuthStore } from '../../auth/store.js';
 import { listed } from '../../presentation/format.js';
 import { type ConfirmFlags, confirm, refuseWrongName } from '../../terminal/confirm.js';
 import type { CommandContext } from '../../terminal/context.js';

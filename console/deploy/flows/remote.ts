@@ -2,9 +2,9 @@
 
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import { folderFlags } from '../../auth/folder-flags.js';
-import type { PlannedHost } from '../../auth/plan-file.js';
-import type { AuthStore } from '../../auth/store.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
+import type { PlannedHost } from '../../auth/folder/plan-file.js';
+import type { AuthStore } from '../../auth/folder/store.js';
 import { originOf } from '../../local/user.js';
 import type { ClientSettings } from '../../session/session.js';
 import type { CheckFlags } from '../../terminal/confirm.js';

@@ -5,13 +5,12 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import { accessTo, flagsOf } from '../../auth/access.js';
-import { type Deployment, serversOf } from '../../auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../auth/effect.js';
 import { planRevocation, takeKey } from '../../auth/flows/key-workflow.js';
 import { adviceLines, type FolderOptions, remainingAccess } from '../../auth/flows/outcome.js';
-import { folderFlags } from '../../auth/folder-flags.js';
-import { entriesOf, unexplainedKey } from '../../auth/key-entries.js';
-import { answeringServers, operatorMode, revokeKeys } from '../../auth/keys.js';
+import { type Deployment, serversOf } from '../../auth/folder/deployment.js';
+import { folderFlags } from '../../auth/folder/folder-flags.js';
+import { entriesOf, unexplainedKey } from '../../auth/folder/key-entries.js';
 import {
   type HostsPlan,
   hasHostOperator,
@@ -19,8 +18,9 @@ import {
   type PlannedHost,
   readHostsPlan,
   writePlan,
-} from '../../auth/plan-file.js';
-import { AuthStore } from '../../auth/store.js';
+} from '../../auth/folder/plan-file.js';
+import { AuthStore } from '../../auth/folder/store.js';
+import { answeringServers, operatorMode, revokeKeys } from '../../auth/keys.js';
 import { runOperation } from '../../operations/run.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../../terminal/confirm.js';

@@ -3,7 +3,7 @@
 import { worseFindings } from '../../../messaging/rules/operations/confirmed-plan.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
-import { AuthStore } from '../../auth/store.js';
+import { AuthStore } from '../../auth/folder/store.js';
 import { requireAccess } from '../../session/access.js';
 import { withSession } from '../../session/session.js';
 import { confirm, replanning } from '../../terminal/confirm.js';

@@ -8,7 +8,7 @@ import { inOrder } from '../../../messaging/util/words.js';
 import { featureGateNames, understandsGate } from '../../../messaging/wire/feature-gates.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import type { HostsPlan } from '../../auth/plan-file.js';
+import type { HostsPlan } from '../../auth/folder/plan-file.js';
 import { type PackageKind, upgradeRefusal } from '../archive.js';
 import type { RemoteHost } from '../remote-host.js';
 import type { Members } from './restart.js';

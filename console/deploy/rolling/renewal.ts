@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { parseOrUndefined } from '../../../messaging/util/try-or.js';
-import type { AuthStore } from '../../auth/store.js';
+import type { AuthStore } from '../../auth/folder/store.js';
 
 const progressSchema = z.object({ basis: z.string(), at: z.number(), renewed: z.array(z.string()) });
 const resumableMs = 24 * 3_600_000;

@@ -13,8 +13,8 @@ import { isDrivenByDeploy, isHostReservation, newReservationId } from '../../../
 import type { OperationPlan, OperationView } from '../../../messaging/wire/schemas/operations.js';
 import { reservationRenewalMs } from '../../../messaging/wire/schemas/reservation.js';
 import type { ConfigurationView, NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { plainHost } from '../../auth/host.js';
-import type { PlannedHost } from '../../auth/plan-file.js';
+import { plainHost } from '../../auth/folder/host.js';
+import type { PlannedHost } from '../../auth/folder/plan-file.js';
 import { isFinished } from '../../presentation/operation.js';
 import { type ClusterView, readCluster } from '../../session/cluster-view.js';
 

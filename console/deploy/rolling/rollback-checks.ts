@@ -8,7 +8,7 @@ import { inOrder } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy, isHostReservation } from '../../../messaging/wire/identifiers.js';
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
-import { type HostsPlan, withKnownHosts } from '../../auth/plan-file.js';
+import { type HostsPlan, withKnownHosts } from '../../auth/folder/plan-file.js';
 import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../quorum-check.js';
 import type { Previous } from '../remote-host.js';
 import type { Members } from './restart.js';

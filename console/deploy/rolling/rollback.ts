@@ -5,7 +5,7 @@ import { statusesOf } from '../../../messaging/rules/health/judge/places.js';
 import { type PollClock, pollLast } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
-import type { HostsPlan } from '../../auth/plan-file.js';
+import type { HostsPlan } from '../../auth/folder/plan-file.js';
 import { type ClusterView, factsOf, readCluster, viewOf } from '../../session/cluster-view.js';
 import type { RemoteHost } from '../remote-host.js';
 import { isBusy } from '../reservation.js';

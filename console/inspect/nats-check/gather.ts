@@ -29,7 +29,7 @@ import { hasLeafPortFault } from '../../../messaging/rules/operations/server-ver
 import { deployPrefix, deployVerbs } from '../../../messaging/wire/deploy-verbs.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { overRouterLink } from '../../auth/key-request.js';
+import { overRouterLink } from '../../auth/enrolment/key-request.js';
 import { roundTripMaxMs } from '../../client/leader-search/statuses.js';
 import type { NatsFacts, OpenTwins, Role, RouteFacts, ServerFacts } from './facts.js';
 import { hasLeafPort } from './leaf-port.js';

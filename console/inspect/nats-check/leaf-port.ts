@@ -4,8 +4,8 @@ import { dirname, resolve } from 'node:path';
 import { parseAddress } from '../../../messaging/nats/address.js';
 import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
-import { hostAndPort } from '../../auth/host.js';
-import { AuthStore } from '../../auth/store.js';
+import { hostAndPort } from '../../auth/folder/host.js';
+import { AuthStore } from '../../auth/folder/store.js';
 
 const usualPorts = { clients: 4222, leaves: 7422 };
 /** A firewall may drop the attempt, which must not slow down the check. */

@@ -95,7 +95,7 @@ const refused: readonly (readonly [file: string, source: string])[] = [
   ['console/tui/screens/app.tsx', "const { startNode } = await import('../../../node/main.js');"],
   ['console/cli/commands/controller/node.ts', "import { startNode } from '../../../../node/main.js';"],
   ['console/presentation/format.ts', "import type { Theme } from '../tui/theme.js';"],
-  ['console/auth/reload.ts', "import { main } from '../cli/index.js';"],
+  ['console/auth/static/reload.ts', "import { main } from '../cli/index.js';"],
   ['console/tui/screens/app.tsx', "import { main } from '../../cli/index.js';"],
   ['console/deploy/flows/plan.ts', "import type { Setting } from '../../cli/config/setting.js';"],
   ['console/cli/commands/controller/recover.ts', "import { x } from '../../../data-directory/recover.js';"],

@@ -1,13 +1,13 @@
 /** The tables of docs/reference/limits.md, from the constants that enforce them. */
 
+import { votersMax } from '../../../console/auth/folder/plan-file.js';
 import { leafRoutersMax } from '../../../console/auth/operator/leaf.js';
 import { revocationsMax } from '../../../console/auth/operator/revocations.js';
-import { votersMax } from '../../../console/auth/plan-file.js';
-import { folderDepthMax } from '../../../messaging/contents/file-names.js';
 import { pastBytesMax, pastEventsMax } from '../../../console/inspect/events.js';
 import * as shown from '../../../console/tui/state/limits.js';
 import { routerLimits } from '../../../messaging/clients/router/limits.js';
 import { contentsBytesMax, fileBytesMax, folderBytesMax, folderFilesMax } from '../../../messaging/contents/blocks.js';
+import { folderDepthMax } from '../../../messaging/contents/file-names.js';
 import { planBytesMax } from '../../../messaging/contents/stored-plan.js';
 import { tagsMax, tagValueLengthMax } from '../../../messaging/rules/model/labels.js';
 import { selectorTermsMax } from '../../../messaging/rules/model/selector.js';

@@ -3,8 +3,8 @@
  * acknowledged name. The last line on stderr has the longest time that a write has taken.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { serversOf } from '../../../console/auth/deployment.js';
-import { AuthStore } from '../../../console/auth/store.js';
+import { serversOf } from '../../../console/auth/folder/deployment.js';
+import { AuthStore } from '../../../console/auth/folder/store.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';

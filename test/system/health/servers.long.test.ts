@@ -9,8 +9,8 @@ import {
   extendAuthority,
   makeAuthority,
   makeServerCertificate,
-} from '../../../console/auth/certificate.js';
-import { AuthStore } from '../../../console/auth/store.js';
+} from '../../../console/auth/certificates/certificate.js';
+import { AuthStore } from '../../../console/auth/folder/store.js';
 import { connectRouter } from '../../../messaging/clients/router/client.js';
 import { connect, openConnection } from '../../../messaging/nats/connection.js';
 import { isRenewalOf } from '../../../messaging/nats/credentials/authority-renewal.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
-import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificates/certificate.js';
 import { openConnection, toNatsOptions, trialsBeside } from '../../../messaging/nats/connection.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { addServers } from '../../../messaging/nats/dial/announced.js';

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificates/certificate.js';
 import { proxyVariables } from '../../../messaging/nats/proxy/variables.js';
 import { isolated, isolationRefused } from '../../project/hosts/isolated.js';
 import { findTool, toolPath } from '../../support/checkout.js';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
-import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificates/certificate.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { arrivalsOn } from '../../../messaging/nats/dial/received-bytes.js';
 import { startNatsServer } from '../../support/nats.js';

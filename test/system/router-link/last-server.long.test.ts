@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificates/certificate.js';
 import { connectRouterWith } from '../../../messaging/clients/router/client.js';
 import { writeLastServer } from '../../../messaging/clients/router/disk/last-server.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { makeAuthority, makeServerCertificate, serverDays } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate, serverDays } from '../../../console/auth/certificates/certificate.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
@@ -363,7 +363,7 @@ test.serial('an expired enrolment token is refused', async (t) => {
   );
   t.regex(late.stderr, /expired/);
   // The registrar checks the expiry against its own clock, not the router's.
-  const { enrolled } = await import('../../../console/auth/deployment.js');
+  const { enrolled } = await import('../../../console/auth/folder/deployment.js');
   const { store } = await running;
   const error = t.throws(() => enrolled(store.read(), 'edge-8', 'U', expiresAt), { instanceOf: QuorateError });
   t.is(error?.code, 'enrolment-refused');

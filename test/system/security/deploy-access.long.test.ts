@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import type { Identity } from '../../../console/auth/deployment.js';
+import type { Identity } from '../../../console/auth/folder/deployment.js';
 import { addIdentity } from '../../../console/auth/operator/index.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

@@ -2,8 +2,8 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
+import { readHostsPlan } from '../../../console/auth/folder/plan-file.js';
 import { certificateFiles, writeFiles } from '../../../console/auth/operator/server-files.js';
-import { readHostsPlan } from '../../../console/auth/plan-file.js';
 import { firstPlan, withHost } from '../../../console/deploy/plan.js';
 import { adoptPlan, ensureKey, writeBundle } from '../../../console/deploy/write-bundles.js';
 import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { AuthStore } from '../../../console/auth/store.js';
+import { AuthStore } from '../../../console/auth/folder/store.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const exitedPid = String(spawnSync('true').pid);

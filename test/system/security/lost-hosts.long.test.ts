@@ -2,9 +2,9 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { trustOf } from '../../../console/auth/deployment.js';
-import { readHostsPlan } from '../../../console/auth/plan-file.js';
-import type { AuthStore } from '../../../console/auth/store.js';
+import { trustOf } from '../../../console/auth/folder/deployment.js';
+import { readHostsPlan } from '../../../console/auth/folder/plan-file.js';
+import type { AuthStore } from '../../../console/auth/folder/store.js';
 import { firstPlan, withHost } from '../../../console/deploy/plan.js';
 import { adoptPlan } from '../../../console/deploy/write-bundles.js';
 import { callQuorate } from '../../support/cli.js';

@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import { makeAuthority } from '../../../console/auth/certificate.js';
-import { decodeToken, encodeToken } from '../../../console/auth/token.js';
+import { makeAuthority } from '../../../console/auth/certificates/certificate.js';
+import { decodeToken, encodeToken } from '../../../console/auth/enrolment/token.js';
 import { laterAuthority } from '../../../messaging/nats/credentials/authority-renewal.js';
 import { replacedKeysIn } from '../../../messaging/rules/registers/key-register.js';
 import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';

@@ -1,8 +1,8 @@
 /** NATS servers in operator mode with one controller and two copies of the key folder. */
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
+import { AuthStore } from '../../../console/auth/folder/store.js';
 import { addIdentity } from '../../../console/auth/operator/index.js';
-import { AuthStore } from '../../../console/auth/store.js';
 import { tryLogin } from '../../../messaging/nats/probes/login-trial.js';
 import { callQuorate, quorateWith } from '../../support/cli.js';
 import { startOperatorServers } from '../../support/operator-mode.js';

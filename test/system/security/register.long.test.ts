@@ -3,7 +3,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import { accessTo } from '../../../console/auth/access.js';
-import { systemUser, trustOf } from '../../../console/auth/deployment.js';
+import { systemUser, trustOf } from '../../../console/auth/folder/deployment.js';
 import { readAccount, signAccount } from '../../../console/auth/operator/account.js';
 import { operatorKeys } from '../../../console/auth/operator/manager.js';
 import { push } from '../../../console/auth/operator/push.js';

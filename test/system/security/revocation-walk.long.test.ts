@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import type { AuthStore } from '../../../console/auth/store.js';
+import type { AuthStore } from '../../../console/auth/folder/store.js';
 import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { startQuorate } from '../../support/process.js';
 import { type Random, seededRandom } from '../../support/random.js';

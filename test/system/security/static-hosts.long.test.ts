@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { AuthStore } from '../../../console/auth/store.js';
+import { AuthStore } from '../../../console/auth/folder/store.js';
 import { findTool } from '../../support/checkout.js';
 import { authIn, callQuorate, quorateWith } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
 import { rulesConfigType } from '../../../console/agent/rules/rules-config.js';
-import { makeAuthority } from '../../../console/auth/certificate.js';
+import { makeAuthority } from '../../../console/auth/certificates/certificate.js';
 import type { writeChecks } from '../../../console/change/write/checks.js';
 import { checkUndo, checkWrite } from '../../../console/change/write/dialogs.js';
 import { authorOf } from '../../../console/change/write/intent.js';

@@ -2,7 +2,7 @@
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { encodeToken } from '../../../console/auth/token.js';
+import { encodeToken } from '../../../console/auth/enrolment/token.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { logText } from '../../../messaging/util/log-line.js';

@@ -7,7 +7,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
-import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificate.js';
+import { makeAuthority, makeServerCertificate } from '../../../console/auth/certificates/certificate.js';
 import { connectionSettings } from '../../../console/cli/config/common.js';
 import { withNatsTools } from '../../../console/cli/config/nats-tools.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';

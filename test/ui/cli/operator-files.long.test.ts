@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
-import { writePlan } from '../../../console/auth/plan-file.js';
+import { writePlan } from '../../../console/auth/folder/plan-file.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { withContext } from '../../../console/cli/config/target.js';
 import { renderMan } from '../../../console/cli/description/man.js';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { makeAuthority } from '../../../console/auth/certificate.js';
+import { makeAuthority } from '../../../console/auth/certificates/certificate.js';
 import { commands } from '../../../console/cli/commands/index.js';
 import { mayBeSecret } from '../../../messaging/files/source.js';
 import { formatCreds } from '../../../messaging/nats/credentials/creds.js';

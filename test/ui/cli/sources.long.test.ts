@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
-import { makeAuthority } from '../../../console/auth/certificate.js';
+import { makeAuthority } from '../../../console/auth/certificates/certificate.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';

@@ -3,11 +3,11 @@
 import { operatorAccesses } from '../../../../messaging/nats/credentials/permissions.js';
 import { accessIn, heldBy, isValidKey } from '../../../../messaging/rules/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/wire/schemas/keys.js';
-import type { Identity } from '../../../auth/deployment.js';
 import { openFolder } from '../../../auth/flows/outcome.js';
-import { entriesOf } from '../../../auth/key-entries.js';
+import type { Identity } from '../../../auth/folder/deployment.js';
+import { entriesOf } from '../../../auth/folder/key-entries.js';
+import { modeOf } from '../../../auth/folder/mode.js';
 import type { OpenKeys } from '../../../auth/keys.js';
-import { modeOf } from '../../../auth/mode.js';
 import type { Output } from '../../../terminal/output.js';
 import { type Column, tableLines } from '../../../terminal/table.js';
 import { printList, type Shown } from '../../../terminal/watch.js';

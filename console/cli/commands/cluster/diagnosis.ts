@@ -120,7 +120,7 @@ export const checkNatsCommand = defineCommand({
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
       import('../../../deploy/unit-access.js'),
-      import('../../../auth/router-proxy.js'),
+      import('../../../auth/enrolment/router-proxy.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = { ...connectionOptions(given), proxyEnv: storedProxy(given.routerDirectory) };

@@ -1,7 +1,7 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
 
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
-import { hostSchema } from '../../../auth/host.js';
+import { hostSchema } from '../../../auth/folder/host.js';
 import { readArchive } from '../../../deploy/archive.js';
 import { text } from '../../../formats/value-schemas.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';

@@ -1,6 +1,6 @@
 /** `quorate deploy install`, `uninstall` and `router`: the commands that root runs on a host. */
 
-import { configuredRouter } from '../../../auth/router-config.js';
+import { configuredRouter } from '../../../auth/enrolment/router-config.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
 import { durationMs, path } from '../../../formats/value-schemas.js';

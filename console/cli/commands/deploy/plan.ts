@@ -6,7 +6,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { type KubernetesPlan, type Plan, votersMax } from '../../../auth/plan-file.js';
+import { type KubernetesPlan, type Plan, votersMax } from '../../../auth/folder/plan-file.js';
 import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { defaultNatsImage } from '../../../deploy/flows/plan-pods.js';

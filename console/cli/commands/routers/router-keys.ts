@@ -9,11 +9,11 @@ import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { toIdentifier } from '../../../../messaging/wire/identifiers.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
-import { enrol } from '../../../auth/enrol.js';
-import { ignoreSecrets } from '../../../auth/gitignore.js';
-import { obtainCreds, overRouterLink } from '../../../auth/key-request.js';
-import { currentServers } from '../../../auth/router-config.js';
-import { storedProxy } from '../../../auth/router-proxy.js';
+import { enrol } from '../../../auth/enrolment/enrol.js';
+import { obtainCreds, overRouterLink } from '../../../auth/enrolment/key-request.js';
+import { currentServers } from '../../../auth/enrolment/router-config.js';
+import { storedProxy } from '../../../auth/enrolment/router-proxy.js';
+import { ignoreSecrets } from '../../../auth/folder/gitignore.js';
 import { path } from '../../../formats/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {

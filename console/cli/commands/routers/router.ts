@@ -7,7 +7,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
 import { keepaliveMaxMs } from '../../../../messaging/wire/schemas/router.js';
-import { storedProxy } from '../../../auth/router-proxy.js';
+import { storedProxy } from '../../../auth/enrolment/router-proxy.js';
 import { choice, durationMs, text } from '../../../formats/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import {

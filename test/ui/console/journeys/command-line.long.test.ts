@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import { serversOf } from '../../../../console/auth/deployment.js';
+import { serversOf } from '../../../../console/auth/folder/deployment.js';
 import { firstPlan } from '../../../../console/deploy/plan.js';
 import { adoptPlan } from '../../../../console/deploy/write-bundles.js';
 import { contextsPath, storeContext } from '../../../../console/session/contexts.js';

@@ -1,8 +1,8 @@
 /** The rules by which folders learn hosts, and by which the leader tests servers, on injected time. */
 import test from 'ava';
+import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../../console/auth/folder/plan-file.js';
 import { chooseLinks } from '../../../../console/auth/operator/leaf-links.js';
 import { withLevel } from '../../../../console/auth/operator/revocations.js';
-import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../../console/auth/plan-file.js';
 import { firstPlan, withHost, withoutHost } from '../../../../console/deploy/plan.js';
 import { changedHosts } from '../../../../messaging/rules/registers/host-register.js';
 import { dayMs } from '../../../../messaging/util/time-units.js';

@@ -1,6 +1,6 @@
 /** The checks before a controller loses its key. */
 import test from 'ava';
-import { keyLossFindings } from '../../../../console/auth/controller-checks.js';
+import { keyLossFindings } from '../../../../console/auth/controllers/controller-checks.js';
 import { worseFindings } from '../../../../messaging/rules/operations/confirmed-plan.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { statusOf } from '../../../ui/console/fixtures.js';

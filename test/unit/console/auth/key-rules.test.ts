@@ -3,8 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import test from 'ava';
 import { nkeys } from 'nats';
 import { parse } from 'yaml';
-import { makeAuthority, makeServerCertificate } from '../../../../console/auth/certificate.js';
-import { hostSchema } from '../../../../console/auth/host.js';
+import { makeAuthority, makeServerCertificate } from '../../../../console/auth/certificates/certificate.js';
+import { routerConfig } from '../../../../console/auth/enrolment/router-config.js';
+import { hostSchema } from '../../../../console/auth/folder/host.js';
 import {
   limitWarning,
   mergeRevocations,
@@ -13,7 +14,6 @@ import {
   revocationsReserve,
   untilExpiry,
 } from '../../../../console/auth/operator/revocations.js';
-import { routerConfig } from '../../../../console/auth/router-config.js';
 import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../../messaging/nats/credentials/nkeys.js';
 import { permissionsOf, templateOf } from '../../../../messaging/nats/credentials/permissions.js';
 import {

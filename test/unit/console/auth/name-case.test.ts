@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import test from 'ava';
-import { bundleFileOf } from '../../../../console/auth/plan-file.js';
-import { AuthStore } from '../../../../console/auth/store.js';
+import { bundleFileOf } from '../../../../console/auth/folder/plan-file.js';
+import { AuthStore } from '../../../../console/auth/folder/store.js';
 import { folderJobs } from '../../../../node/storage/snapshots/folder-jobs.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 

@@ -1,6 +1,6 @@
 /** The rules and the advice of `quorate deploy` for hosts that are occupied, moved or lost. */
 import test from 'ava';
-import { entriesOfPlan, type HostsPlan, withKnownHosts } from '../../../../console/auth/plan-file.js';
+import { entriesOfPlan, type HostsPlan, withKnownHosts } from '../../../../console/auth/folder/plan-file.js';
 import { occupiedRemedy } from '../../../../console/deploy/host-checks.js';
 import { needsBundle, stateFinding } from '../../../../console/deploy/host-state.js';
 import { movedPlan, moveRefusal } from '../../../../console/deploy/move.js';

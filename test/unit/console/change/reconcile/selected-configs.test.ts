@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { makeAuthority } from '../../../../../console/auth/certificate.js';
+import { makeAuthority } from '../../../../../console/auth/certificates/certificate.js';
 import { readFiles } from '../../../../../console/change/flows/input.js';
 import { manifestOf } from '../../../../../console/change/input/apply/manifests.js';
 import { planApply } from '../../../../../console/change/reconcile/apply-plan.js';

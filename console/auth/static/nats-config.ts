@@ -1,8 +1,8 @@
 /** Writes the configuration of nats-server from the record of a deployment with static keys. Pure. */
-import { permissionsOf, speakerOf } from '../../messaging/nats/credentials/permissions.js';
-import { isLoopback } from '../../messaging/nats/credentials/security.js';
-import { type Deployment, principalsOf } from './deployment.js';
-import { hostAndPort } from './host.js';
+import { permissionsOf, speakerOf } from '../../../messaging/nats/credentials/permissions.js';
+import { isLoopback } from '../../../messaging/nats/credentials/security.js';
+import { type Deployment, principalsOf } from '../folder/deployment.js';
+import { hostAndPort } from '../folder/host.js';
 
 export const fileNames = {
   server: 'nats-server.conf',

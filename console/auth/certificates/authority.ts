@@ -2,10 +2,10 @@
  * Renews the certificate authority of a deployment. The authority keeps its name and key, so its old and new certificates
  * verify the same servers, and hosts and clients can be updated in any order.
  */
-import { dateOf, daysUntil, expiryInWords } from '../../messaging/rules/health/judge/certificates.js';
+import { dateOf, daysUntil, expiryInWords } from '../../../messaging/rules/health/judge/certificates.js';
+import { folderFlags } from '../folder/folder-flags.js';
+import type { AuthStore } from '../folder/store.js';
 import { authorityExpiry, extendAuthority, serverDays } from './certificate.js';
-import { folderFlags } from './folder-flags.js';
-import type { AuthStore } from './store.js';
 
 const authorityOf = (store: AuthStore) => store.authority(store.read().cluster);
 

@@ -4,9 +4,9 @@
  */
 
 import * as z from 'zod';
-import { parseOrUndefined } from '../../messaging/util/try-or.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { identifierSchema } from '../../messaging/wire/identifiers.js';
+import { parseOrUndefined } from '../../../messaging/util/try-or.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { identifierSchema } from '../../../messaging/wire/identifiers.js';
 
 const tokenSchema = z.object({
   cluster: identifierSchema,

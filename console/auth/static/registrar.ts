@@ -4,20 +4,20 @@
  * is written to that folder.
  */
 
-import { createApiClient, parseJson } from '../../messaging/clients/api/client.js';
-import type { Msg } from '../../messaging/nats/connection.js';
-import { isPublicUserKey } from '../../messaging/nats/credentials/nkeys.js';
-import { SerialQueue } from '../../messaging/util/serial-queue.js';
-import { QuorateError, toQuorateError, validate } from '../../messaging/wire/errors.js';
-import { protocolVersion } from '../../messaging/wire/protocol.js';
-import { type EnrolmentReply, enrolmentRequestSchema } from '../../messaging/wire/schemas/enrolment.js';
-import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../messaging/wire/subjects.js';
-import { aborted } from '../terminal/context.js';
-import { accessTo, connectAs, registrar } from './access.js';
-import { enrolled, registrarName } from './deployment.js';
-import { markEnrolled, notEnabled } from './model-mark.js';
+import { createApiClient, parseJson } from '../../../messaging/clients/api/client.js';
+import type { Msg } from '../../../messaging/nats/connection.js';
+import { isPublicUserKey } from '../../../messaging/nats/credentials/nkeys.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/wire/schemas/enrolment.js';
+import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/wire/subjects.js';
+import { aborted } from '../../terminal/context.js';
+import { accessTo, connectAs, registrar } from '../access.js';
+import { markEnrolled, notEnabled } from '../enrolment/model-mark.js';
+import { enrolled, registrarName } from '../folder/deployment.js';
+import type { AuthStore } from '../folder/store.js';
 import { reload, reloadCommandRemedy, reloadsAll } from './reload.js';
-import type { AuthStore } from './store.js';
 
 export interface RegistrarOptions {
   readonly store: AuthStore;

@@ -6,18 +6,19 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { keepAside } from '../../messaging/files/keep-aside.js';
-import { makeDirectory } from '../../messaging/files/make-directory.js';
-import { ownPath } from '../../messaging/files/own-path.js';
-import { readTextFile, reasonOf } from '../../messaging/files/text-file.js';
-import { authorityNamePrefix } from '../../messaging/nats/credentials/certificates.js';
-import { writeSecretFile } from '../../messaging/nats/credentials/creds.js';
-import { createKeyPair } from '../../messaging/nats/credentials/nkeys.js';
-import { pollUntil } from '../../messaging/util/poll.js';
-import { shellWord } from '../../messaging/util/shell-word.js';
-import { ignoringErrors } from '../../messaging/util/try-or.js';
-import { QuorateError, validate } from '../../messaging/wire/errors.js';
-import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
+import { keepAside } from '../../../messaging/files/keep-aside.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { ownPath } from '../../../messaging/files/own-path.js';
+import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
+import { authorityNamePrefix } from '../../../messaging/nats/credentials/certificates.js';
+import { writeSecretFile } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import { ignoringErrors } from '../../../messaging/util/try-or.js';
+import { QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { type Certificate, makeAuthority, makeServerCertificate } from '../certificates/certificate.js';
+import { accountsConfiguration, fileNames, serverConfiguration } from '../static/nats-config.js';
 import {
   type Deployment,
   deploymentSchema,
@@ -28,7 +29,6 @@ import {
   withoutExpired,
 } from './deployment.js';
 import { ignoreSecrets } from './gitignore.js';
-import { accountsConfiguration, fileNames, serverConfiguration } from './nats-config.js';
 import { upgradedDeployment } from './upgrade-folder.js';
 
 const secretMode = 0o600;

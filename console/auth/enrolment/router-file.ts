@@ -2,10 +2,10 @@
 
 import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { keepAside } from '../../messaging/files/keep-aside.js';
-import { keyAccess } from '../../messaging/files/service-access.js';
-import { writeSecretFile } from '../../messaging/nats/credentials/creds.js';
-import { tryOr } from '../../messaging/util/try-or.js';
+import { keepAside } from '../../../messaging/files/keep-aside.js';
+import { keyAccess } from '../../../messaging/files/service-access.js';
+import { writeSecretFile } from '../../../messaging/nats/credentials/creds.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 
 /** @param keepsPresent true if the present file is not ours, and first gets another name */
 export function writeRouterFile(path: string, text: string, keepsPresent = false): void {

@@ -14,12 +14,12 @@ import {
   type X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import { certificatesOf, expiryOf } from '../../messaging/nats/credentials/certificates.js';
-import { dateOf } from '../../messaging/rules/health/judge/certificates.js';
-import { dayMs } from '../../messaging/util/time-units.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { FolderError } from './folder-flags.js';
-import { plainHost } from './host.js';
+import { certificatesOf, expiryOf } from '../../../messaging/nats/credentials/certificates.js';
+import { dateOf } from '../../../messaging/rules/health/judge/certificates.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { FolderError } from '../folder/folder-flags.js';
+import { plainHost } from '../folder/host.js';
 
 export interface Certificate {
   /** The certificate in PEM. */

@@ -6,8 +6,8 @@ import {
   isInAccount,
   isValidKey,
   mergeEntries,
-} from '../../messaging/rules/registers/key-register.js';
-import type { KeyEntry, KeyHolder } from '../../messaging/wire/schemas/keys.js';
+} from '../../../messaging/rules/registers/key-register.js';
+import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import type { Deployment, Identity, Leaf, Revocation } from './deployment.js';
 
 /** The entry for a key of which no order is known. */

@@ -1,22 +1,22 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { renameDurably } from '../../messaging/files/atomic-file.js';
-import { makeDirectory } from '../../messaging/files/make-directory.js';
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { asRequestError, type Msg, type NatsConnection, openConnection } from '../../messaging/nats/connection.js';
-import { laterAuthority, losesAuthority, withRenewals } from '../../messaging/nats/credentials/authority-renewal.js';
-import { formatCreds, userClaimsOf, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
-import { createKeyPair, publicKeyOf } from '../../messaging/nats/credentials/nkeys.js';
-import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
-import { isUnanswered } from '../../messaging/nats/failure.js';
-import { requestAnswer } from '../../messaging/nats/requests/request.js';
-import { pollUntil } from '../../messaging/util/poll.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError, validate } from '../../messaging/wire/errors.js';
-import { protocolVersion } from '../../messaging/wire/protocol.js';
-import { enrolmentReplySchema } from '../../messaging/wire/schemas/enrolment.js';
-import { subjectsOf } from '../../messaging/wire/subjects.js';
+import { renameDurably } from '../../../messaging/files/atomic-file.js';
+import { makeDirectory } from '../../../messaging/files/make-directory.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { asRequestError, type Msg, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { laterAuthority, losesAuthority, withRenewals } from '../../../messaging/nats/credentials/authority-renewal.js';
+import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair, publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
+import { moveConnection, otherServersOf } from '../../../messaging/nats/dial/move.js';
+import { isUnanswered } from '../../../messaging/nats/failure.js';
+import { requestAnswer } from '../../../messaging/nats/requests/request.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
+import { enrolmentReplySchema } from '../../../messaging/wire/schemas/enrolment.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { obtainCreds, overRouterLink } from './key-request.js';
 import { configuredRouter, currentServers, routerConfig, routerFilesIn } from './router-config.js';
 import { writeRouterFile } from './router-file.js';

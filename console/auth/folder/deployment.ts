@@ -4,13 +4,13 @@
  */
 
 import * as z from 'zod';
-import type { Principal } from '../../messaging/nats/credentials/permissions.js';
-import { accessIn, type RecordedAccess } from '../../messaging/rules/registers/key-register.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import { identifierSchema, nodeIdSchema } from '../../messaging/wire/identifiers.js';
-import { hostEntrySchema } from '../../messaging/wire/schemas/hosts.js';
-import { keyEntrySchema, publicKeySchema as keySchema } from '../../messaging/wire/schemas/keys.js';
+import type { Principal } from '../../../messaging/nats/credentials/permissions.js';
+import { accessIn, type RecordedAccess } from '../../../messaging/rules/registers/key-register.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifiers.js';
+import { hostEntrySchema } from '../../../messaging/wire/schemas/hosts.js';
+import { keyEntrySchema, publicKeySchema as keySchema } from '../../../messaging/wire/schemas/keys.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 

@@ -1,5 +1,6 @@
-import { createKeyPair } from '../../messaging/nats/credentials/nkeys.js';
-import { withControllers } from './access.js';
+import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { withControllers } from '../access.js';
+import { markRevoked } from '../enrolment/model-mark.js';
 import {
   type Deployment,
   hasToken,
@@ -13,12 +14,11 @@ import {
   withKeys,
   withoutIdentity,
   withoutToken,
-} from './deployment.js';
-import { keyIsTaken, notInFolder } from './folder-flags.js';
-import type { KeyManager, Target, Who } from './key-manager.js';
-import { markRevoked } from './model-mark.js';
+} from '../folder/deployment.js';
+import { keyIsTaken, notInFolder } from '../folder/folder-flags.js';
+import type { AuthStore } from '../folder/store.js';
+import type { KeyManager, Target, Who } from '../key-manager.js';
 import { changeAndReload, reload } from './reload.js';
-import type { AuthStore } from './store.js';
 
 export const staticKeys: KeyManager = {
   async create(store, wanted, identities) {

@@ -1,14 +1,14 @@
 /** The files and settings that an enrolment gives to a router. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { serverListsOf } from '../../messaging/clients/router/connection/servers.js';
-import { endpointFileName, readEndpointFile } from '../../messaging/clients/router/disk/endpoint-file.js';
-import { readLastServer } from '../../messaging/clients/router/disk/last-server.js';
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { withSettings } from '../formats/yaml/config-edit.js';
-import { toYaml } from '../formats/yaml/serialize.js';
-import { parseYaml, yamlError } from '../formats/yaml/typed-yaml.js';
-import { spellingsIn, valueAt } from '../local/config-keys.js';
+import { serverListsOf } from '../../../messaging/clients/router/connection/servers.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/clients/router/disk/endpoint-file.js';
+import { readLastServer } from '../../../messaging/clients/router/disk/last-server.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { withSettings } from '../../formats/yaml/config-edit.js';
+import { toYaml } from '../../formats/yaml/serialize.js';
+import { parseYaml, yamlError } from '../../formats/yaml/typed-yaml.js';
+import { spellingsIn, valueAt } from '../../local/config-keys.js';
 import type { EnrolmentToken } from './token.js';
 
 export function routerFilesIn(directory: string) {

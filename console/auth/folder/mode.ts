@@ -1,5 +1,5 @@
 /** The properties in which static keys and operator mode differ. For their operations, see `KeyManager`. */
-import type { KeyMode } from '../../messaging/nats/credentials/permissions.js';
+import type { KeyMode } from '../../../messaging/nats/credentials/permissions.js';
 import { type Deployment, isOperatorMode } from './deployment.js';
 
 export interface Mode {

@@ -1,7 +1,7 @@
 /** Keeps the secrets of a key folder, or of a router's directory, out of git. The folder may also hold its owner's files, so the patterns are narrow. */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { syncFolder } from '../../messaging/files/atomic-file.js';
+import { syncFolder } from '../../../messaging/files/atomic-file.js';
 
 const ofKeyFolder = [
   'ca.key',

@@ -1,32 +1,32 @@
 /** The router's side of a key request in operator mode: the router creates a key, and asks the leader to sign it. */
 
 import { existsSync, rmSync } from 'node:fs';
-import { routerLimits } from '../../messaging/clients/router/limits.js';
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { addressOf } from '../../messaging/nats/address.js';
+import { routerLimits } from '../../../messaging/clients/router/limits.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { addressOf } from '../../../messaging/nats/address.js';
 import {
   asRequestError,
   type ConnectionOptions,
   type NatsConnection,
   openConnection,
-} from '../../messaging/nats/connection.js';
-import { readSeed } from '../../messaging/nats/credentials/credential-files.js';
-import { formatCreds, parseCreds, userClaimsOf, writeSecretFile } from '../../messaging/nats/credentials/creds.js';
-import { createKeyPair, publicKeyOf, signText } from '../../messaging/nats/credentials/nkeys.js';
-import { moveConnection, otherServersOf } from '../../messaging/nats/dial/move.js';
-import { isUnanswered } from '../../messaging/nats/failure.js';
-import { requestAnswer } from '../../messaging/nats/requests/request.js';
-import { retryWhile } from '../../messaging/util/poll.js';
-import { tryOr } from '../../messaging/util/try-or.js';
-import { isRetryable, QuorateError, validate } from '../../messaging/wire/errors.js';
-import { protocolVersion } from '../../messaging/wire/protocol.js';
+} from '../../../messaging/nats/connection.js';
+import { readSeed } from '../../../messaging/nats/credentials/credential-files.js';
+import { formatCreds, parseCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/credentials/creds.js';
+import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/credentials/nkeys.js';
+import { moveConnection, otherServersOf } from '../../../messaging/nats/dial/move.js';
+import { isUnanswered } from '../../../messaging/nats/failure.js';
+import { requestAnswer } from '../../../messaging/nats/requests/request.js';
+import { retryWhile } from '../../../messaging/util/poll.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import { isRetryable, QuorateError, validate } from '../../../messaging/wire/errors.js';
+import { protocolVersion } from '../../../messaging/wire/protocol.js';
 import {
   type EnrolmentReply,
   type EnrolmentRequest,
   enrolmentReplySchema,
   provenText,
-} from '../../messaging/wire/schemas/enrolment.js';
-import { subjectsOf } from '../../messaging/wire/subjects.js';
+} from '../../../messaging/wire/schemas/enrolment.js';
+import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { writeRouterFile } from './router-file.js';
 
 export interface KeyExchange {

@@ -5,8 +5,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { type ProxyEnv, proxyValueOf } from '../../messaging/nats/proxy/variables.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { type ProxyEnv, proxyValueOf } from '../../../messaging/nats/proxy/variables.js';
 
 export const proxyFileIn = (directory: string): string => join(directory, 'proxy.env');
 

@@ -4,16 +4,16 @@
  * `identities` and `revoked` stay, because other copies of the folder may be used with the previous release.
  */
 
-import { readTextFile } from '../../messaging/files/text-file.js';
-import { type NamedText, WrittenFiles } from '../../messaging/files/written-files.js';
-import { userClaimsOf } from '../../messaging/nats/credentials/creds.js';
-import { publicKeyOf } from '../../messaging/nats/credentials/nkeys.js';
-import { accessIn, entryIdOf, isRevoked } from '../../messaging/rules/registers/key-register.js';
-import { tryOr } from '../../messaging/util/try-or.js';
-import type { KeyEntry, KeyHolder } from '../../messaging/wire/schemas/keys.js';
+import { readTextFile } from '../../../messaging/files/text-file.js';
+import { type NamedText, WrittenFiles } from '../../../messaging/files/written-files.js';
+import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
+import { publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
+import { accessIn, entryIdOf, isRevoked } from '../../../messaging/rules/registers/key-register.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
+import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
+import { type KeyFolder, signingSeed } from '../operator/signing-keys.js';
 import { type Deployment, isOperatorMode, systemUser } from './deployment.js';
 import { entriesOf, firstEntry, withEntries } from './key-entries.js';
-import { type KeyFolder, signingSeed } from './operator/signing-keys.js';
 
 /** The paths of `AuthStore`, which calls this module. */
 interface KeyFiles extends KeyFolder {

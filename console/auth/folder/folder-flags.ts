@@ -3,8 +3,8 @@
  * the command that printed it. Without --dir, it would use ./quorate-auth, which may belong to another cluster.
  */
 import { resolve } from 'node:path';
-import { shellOperands, shellWord } from '../../messaging/util/shell-word.js';
-import { type ErrorCode, QuorateError } from '../../messaging/wire/errors.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
+import { type ErrorCode, QuorateError } from '../../../messaging/wire/errors.js';
 
 export const defaultFolder = 'quorate-auth';
 

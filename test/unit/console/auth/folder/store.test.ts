@@ -1,8 +1,8 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { AuthStore } from '../../../../console/auth/store.js';
-import { temporaryDirectory } from '../../../support/temporary-directory.js';
+import { AuthStore } from '../../../../../console/auth/folder/store.js';
+import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
 for (const name of ['ca.key', 'nats/ca.pem'])
   test(`${name} is read like any text file: also in UTF-16, but not with zero bytes`, (t) => {

@@ -3,11 +3,11 @@
  * reason, even if a NATS server has not loaded the revocation yet.
  */
 
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { revokedTag, tokenTag } from '../../messaging/rules/registers/revocation.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
-import { ignoring } from '../../messaging/wire/errors.js';
-import type { Entity } from '../../messaging/wire/schemas/model.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { revokedTag, tokenTag } from '../../../messaging/rules/registers/revocation.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { ignoring } from '../../../messaging/wire/errors.js';
+import type { Entity } from '../../../messaging/wire/schemas/model.js';
 
 export type Marked = 'disabled' | 'was-disabled';
 

@@ -1,14 +1,14 @@
 /** What the folder knows about the certificates on leaf nodes. A renewed one counts only when it is installed. */
 import { join } from 'node:path';
-import { expiriesOf } from '../../messaging/nats/credentials/expiry.js';
-import { mergeHosts } from '../../messaging/rules/registers/host-register.js';
-import { dayMs } from '../../messaging/util/time-units.js';
-import type { HostEntry } from '../../messaging/wire/schemas/hosts.js';
+import { expiriesOf } from '../../../messaging/nats/credentials/expiry.js';
+import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
+import { dayMs } from '../../../messaging/util/time-units.js';
+import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
+import type { Deployment, Leaf } from '../folder/deployment.js';
+import { leafEntry } from '../folder/host-entries.js';
+import type { AuthStore } from '../folder/store.js';
+import { fileNames } from '../static/nats-config.js';
 import { serverDays } from './certificate.js';
-import type { Deployment, Leaf } from './deployment.js';
-import { leafEntry } from './host-entries.js';
-import { fileNames } from './nats-config.js';
-import type { AuthStore } from './store.js';
 
 function issuedUntil(store: AuthStore, { name }: Leaf): number | undefined {
   return expiriesOf({ tls: { certFile: join(store.leafFolder(name), fileNames.certificate) } })[0]?.expiresAt;

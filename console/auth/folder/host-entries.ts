@@ -1,6 +1,6 @@
 /** The folder's copy of the register of hosts, and how its lists of servers and leaf nodes follow that copy. Pure. */
-import { mergeHosts } from '../../messaging/rules/registers/host-register.js';
-import type { HostEntry } from '../../messaging/wire/schemas/hosts.js';
+import { mergeHosts } from '../../../messaging/rules/registers/host-register.js';
+import type { HostEntry } from '../../../messaging/wire/schemas/hosts.js';
 import type { Deployment, Leaf } from './deployment.js';
 import { plainHost } from './host.js';
 import { entriesOf, withLinks } from './key-entries.js';

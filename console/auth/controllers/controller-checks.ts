@@ -1,14 +1,19 @@
 /** The checks that run before a controller's current key is revoked. Pure. */
 
-import { judgeHealth } from '../../messaging/rules/health/judge/judge.js';
-import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../messaging/rules/health/judge/members.js';
-import { spareVoters, spareVotersWithout } from '../../messaging/rules/health/judge/voters.js';
-import { splitQuorumWarning } from '../../messaging/rules/health/word/route-reasons.js';
-import { fail, ok, warn, withVariant } from '../../messaging/rules/operations/finding.js';
-import { hasServerFault } from '../../messaging/rules/operations/server-versions.js';
-import { listed, plural } from '../../messaging/util/words.js';
-import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
+import { judgeHealth } from '../../../messaging/rules/health/judge/judge.js';
+import {
+  type ClusterFacts,
+  configurationOf,
+  heard,
+  membershipIn,
+} from '../../../messaging/rules/health/judge/members.js';
+import { spareVoters, spareVotersWithout } from '../../../messaging/rules/health/judge/voters.js';
+import { splitQuorumWarning } from '../../../messaging/rules/health/word/route-reasons.js';
+import { fail, ok, warn, withVariant } from '../../../messaging/rules/operations/finding.js';
+import { hasServerFault } from '../../../messaging/rules/operations/server-versions.js';
+import { listed, plural } from '../../../messaging/util/words.js';
+import type { Finding } from '../../../messaging/wire/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 export interface KeyLoss {
   readonly id: string;

@@ -3,15 +3,15 @@
  */
 
 import { existsSync } from 'node:fs';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
-import { QuorateError } from '../../messaging/wire/errors.js';
-import type { ApiParams, ApiResult } from '../../messaging/wire/schemas/api.js';
-import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
-import { statusesNearLeader } from '../client/leader-search/search.js';
-import { type Access, keyPathOf, registrar, withControllers } from './access.js';
-import { wasRevoked } from './deployment.js';
-import { FolderError } from './folder-flags.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
+import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
+import { statusesNearLeader } from '../../client/leader-search/search.js';
+import { type Access, keyPathOf, registrar, withControllers } from '../access.js';
+import { wasRevoked } from '../folder/deployment.js';
+import { FolderError } from '../folder/folder-flags.js';
 
 export interface ControllerFacts {
   readonly statuses: readonly NodeStatus[];

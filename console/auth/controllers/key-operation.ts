@@ -5,10 +5,10 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../messaging/clients/api/client.js';
-import { shellOperands } from '../../messaging/util/shell-word.js';
-import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
-import type { FeatureGate } from '../../messaging/wire/feature-gates.js';
+import type { ApiClient } from '../../../messaging/clients/api/client.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
+import type { FeatureGate } from '../../../messaging/wire/feature-gates.js';
 import {
   type KeyParameters,
   type KeyReport,
@@ -16,11 +16,11 @@ import {
   type OperationPlan,
   type OperationView,
   revokeStepName,
-} from '../../messaging/wire/schemas/operations.js';
-import { type Access, flagsOf, withControllers } from './access.js';
+} from '../../../messaging/wire/schemas/operations.js';
+import { type Access, flagsOf, withControllers } from '../access.js';
+import { type Applied, isConfirmed, testedSentence } from '../effect.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';
-import { type Applied, isConfirmed, testedSentence } from './effect.js';
 
 const keysGate: FeatureGate = 'key-operations';
 const reportEveryMs = 100;
