@@ -134,7 +134,7 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
       ? (await import('./config/variable-errors.js')).withVariablesNamed(thrown, sources)
       : thrown;
     if (env['POD_NAME'] === undefined) throw error;
-    throw (await import('../deploy/pod-errors.js')).withPodRemedy(error, env, command.path[0] === 'node');
+    throw (await import('../deploy/kubernetes/pod-errors.js')).withPodRemedy(error, env, command.path[0] === 'node');
   } finally {
     keptFiles.off('kept', warnOfKept);
     for (const { signal, listener } of listeners) process.off(signal, listener);

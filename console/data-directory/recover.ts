@@ -7,7 +7,7 @@ import { examineForRecovery, recoverDirectory } from '../../node/member/start/re
 import { recoveryRecord } from '../../node/server/start/recovery-record.js';
 import { betterCopyFindings } from '../../node/storage/directory/better-copies.js';
 import * as storage from '../../node/storage/index.js';
-import { isOfService, startService } from '../deploy/own-place.js';
+import { isOfService, startService } from '../deploy/host/own-place.js';
 import { originOf } from '../local/user.js';
 import { afterwards, confirmNode, type RecoverOptions, recoveryJson, showSurvivors } from '../operations/recover.js';
 import { mayBeLost, survivorDifferences } from '../presentation/recovery.js';

@@ -9,7 +9,7 @@ import { toQuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
 import * as offline from '../../node/server/start/restore-offline.js';
-import { startService } from '../deploy/own-place.js';
+import { startService } from '../deploy/host/own-place.js';
 import { originOf } from '../local/user.js';
 import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from '../operations/elsewhere.js';
 import { countsInWords, formatBytes, listed } from '../presentation/format.js';

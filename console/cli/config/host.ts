@@ -1,7 +1,7 @@
 /** Lets commands on a host of `quorate deploy` reach its cluster without options, with the host's read-only key. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { clientConfigFile, hostConfigPaths } from '../../deploy/layout.js';
+import { clientConfigFile, hostConfigPaths } from '../../deploy/host/layout.js';
 import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import type { ClientSettings } from '../../session/session.js';
 import type { Command } from '../framework/command.js';

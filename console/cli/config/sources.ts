@@ -1,7 +1,7 @@
 /** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
 
 import { existsSync } from 'node:fs';
-import { hostConfigPaths } from '../../deploy/layout.js';
+import { hostConfigPaths } from '../../deploy/host/layout.js';
 import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import { chooseContext, contextsPath, requireUsable } from '../../session/contexts.js';
 import type { Command } from '../framework/command.js';

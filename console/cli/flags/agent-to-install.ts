@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import type { AgentInstallation } from '../../deploy/agent-unit.js';
-import { hostConfigPaths, signersFile as installedSigners } from '../../deploy/layout.js';
+import { hostConfigPaths, signersFile as installedSigners } from '../../deploy/host/layout.js';
+import type { AgentInstallation } from '../../deploy/router/agent-unit.js';
 import type { ConfigFile } from '../../formats/yaml/config-file.js';
 import { loadConfigFile } from '../config/file.js';
 import { resolveSettings } from '../config/resolve.js';
@@ -28,7 +28,7 @@ export async function agentToInstall({
   const [{ refuseRelativePaths }, { readSigners }, { describeInstallation }] = await Promise.all([
     import('../../agent/rules/rules-config.js'),
     import('../../agent/rules/signers-file.js'),
-    import('../../deploy/agent-installation.js'),
+    import('../../deploy/router/agent-installation.js'),
   ]);
   if (file && rules) refuseRelativePaths(file, rules);
   const text = signers && readSigners(signers);

@@ -5,7 +5,7 @@ import { isWebSocket } from '../../../messaging/nats/address.js';
 import { holderOfCreds } from '../../../messaging/nats/credentials/creds.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/wire/identifiers.js';
-import { isOfService, startService } from '../../deploy/own-place.js';
+import { isOfService, startService } from '../../deploy/host/own-place.js';
 import { path, text } from '../../formats/value-schemas.js';
 import { listed } from '../../presentation/format.js';
 import { type FlagValue, startCommand } from '../../presentation/start-command.js';

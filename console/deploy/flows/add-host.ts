@@ -15,14 +15,14 @@ import { type Session, withSession } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { bareReason, requireChecks } from '../../terminal/refusal.js';
-import { aliasFindings, ipAddressesOf } from '../addresses.js';
-import { type ArchiveFile, putArchive } from '../archive.js';
-import { lacksQuorate, readHostState } from '../host-state.js';
-import { bareHostFindings, newHostFinding } from '../new-host.js';
-import { withHost } from '../plan.js';
+import { aliasFindings, ipAddressesOf } from '../plan/addresses.js';
+import { withHost } from '../plan/plan.js';
+import { adoptPlan, ensureKey, writeBundle } from '../plan/write-bundles.js';
+import { type ArchiveFile, putArchive } from '../remote/archive.js';
+import { lacksQuorate, readHostState } from '../remote/host-state.js';
+import { bareHostFindings, newHostFinding } from '../remote/new-host.js';
+import { installThroughSsh } from '../remote/ssh.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
-import { installThroughSsh } from '../ssh.js';
-import { adoptPlan, ensureKey, writeBundle } from '../write-bundles.js';
 import {
   currentPlan,
   detourOf,

@@ -10,7 +10,7 @@ import { confirm } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
-import type { RemoteHost } from '../remote-host.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { makeFinal, passProbation, probationProblem } from '../rolling/finalize.js';
 import { observeMembers, readMembers } from '../rolling/restart.js';
 import { findingsOf, idsOf, type RollingRun } from '../rolling/run.js';

@@ -15,8 +15,8 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { readCluster } from '../../session/cluster-view.js';
 import { type ClientSettings, withSession } from '../../session/session.js';
 import type { CommandContext } from '../../terminal/context.js';
-import { authorityFile, unitFolder, units } from '../layout.js';
-import { unitState } from '../system.js';
+import { authorityFile, unitFolder, units } from '../host/layout.js';
+import { unitState } from '../host/system.js';
 
 const withoutConnection =
   'If that cannot connect, run `quorate deploy plan`, and install each bundle with `quorate deploy install`.';

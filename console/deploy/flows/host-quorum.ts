@@ -12,12 +12,12 @@ import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { readCluster } from '../../session/cluster-view.js';
 import { type ClientSettings, type Session, withSession } from '../../session/session.js';
 import type { CommandContext } from '../../terminal/context.js';
-import type { Change } from '../changes.js';
-import { units } from '../layout.js';
-import { answeredFinding, downtimeAdvice, unansweredFinding, withAcceptedDowntime } from '../quorum-check.js';
-import { HostReservation } from '../reservation.js';
+import type { Change } from '../host/changes.js';
+import { units } from '../host/layout.js';
+import { HostReservation } from '../host/reservation.js';
+import { unitState } from '../host/system.js';
+import { answeredFinding, downtimeAdvice, unansweredFinding, withAcceptedDowntime } from '../plan/quorum-check.js';
 import { earlierMembersFinding } from '../rolling/upgrade-path.js';
-import { unitState } from '../system.js';
 
 export interface HostContext extends CommandContext {
   /** Reads the settings that connect with the key of this host's controller. */

@@ -13,12 +13,19 @@ import { readCluster } from '../../session/cluster-view.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
-import { type ArchiveFile, putArchive } from '../archive.js';
-import { type HostState, holds, lacksQuorate, needsBundle, readHostState, stateFindings } from '../host-state.js';
-import { greetingsFrom, observeFrom } from '../host-steps.js';
-import { isCutOff } from '../move.js';
-import type { Greetings, Heard, NatsPort } from '../sightings.js';
-import { installThroughSsh } from '../ssh.js';
+import { isCutOff } from '../plan/move.js';
+import type { Greetings, Heard, NatsPort } from '../plan/sightings.js';
+import { type ArchiveFile, putArchive } from '../remote/archive.js';
+import {
+  type HostState,
+  holds,
+  lacksQuorate,
+  needsBundle,
+  readHostState,
+  stateFindings,
+} from '../remote/host-state.js';
+import { greetingsFrom, observeFrom } from '../remote/host-steps.js';
+import { installThroughSsh } from '../remote/ssh.js';
 import { admin } from './folder.js';
 
 export interface InstallerOptions {

@@ -4,9 +4,9 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { checkLines, findingLines } from '../../terminal/operation-lines.js';
 import { done, type Output } from '../../terminal/output.js';
 import { failedCheck } from '../../terminal/refusal.js';
-import type { Change } from '../changes.js';
-import { programFindings } from '../programs.js';
-import { flushDisks } from '../system.js';
+import type { Change } from '../host/changes.js';
+import { programFindings } from '../host/programs.js';
+import { flushDisks } from '../host/system.js';
 
 /**
  * Maximum number of changed paths to list one by one. A first installation changes many more, which are summarised in

@@ -10,9 +10,8 @@ import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import { type CheckFlags, confirm, namedInScript, refuseUnnamed, replanning } from '../../terminal/confirm.js';
 import { usageError } from '../../terminal/context.js';
 import { afterEarlierChange } from '../../terminal/refusal.js';
-import { type Bundle, bundleBytesMax, decodeBundle } from '../bundle.js';
-import { certificateFindings, natsConfigFindings } from '../bundle-checks.js';
-import { changesFor } from '../changes.js';
+import { certificateFindings, natsConfigFindings } from '../host/bundle-checks.js';
+import { changesFor } from '../host/changes.js';
 import {
   addressFinding,
   moveFindings,
@@ -23,15 +22,16 @@ import {
   readRecord,
   recordOf,
   systemFindings,
-} from '../host-checks.js';
-import * as at from '../layout.js';
-import { hostConfigPaths } from '../layout.js';
-import { programChangeFindings } from '../program-change.js';
-import { findNatsProgram } from '../programs.js';
-import { type Aside, asideOf, deletions, linkedData, mountsInData, movesAside, unitRemovals } from '../removal.js';
-import { controllerConfig, controllerService, natsService } from '../services.js';
-import { awaitController } from '../started.js';
-import { controllerEnvironment } from '../system.js';
+} from '../host/host-checks.js';
+import * as at from '../host/layout.js';
+import { hostConfigPaths } from '../host/layout.js';
+import { programChangeFindings } from '../host/program-change.js';
+import { findNatsProgram } from '../host/programs.js';
+import { type Aside, asideOf, deletions, linkedData, mountsInData, movesAside, unitRemovals } from '../host/removal.js';
+import { controllerConfig, controllerService, natsService } from '../host/services.js';
+import { awaitController } from '../host/started.js';
+import { controllerEnvironment } from '../host/system.js';
+import { type Bundle, bundleBytesMax, decodeBundle } from '../plan/bundle.js';
 import { announceRemoval, type HostContext, quorumFindings, withReservation } from './host-quorum.js';
 import { Report } from './install-report.js';
 

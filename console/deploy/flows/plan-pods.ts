@@ -15,8 +15,8 @@ import { type KubernetesPlan, type Plan, votersMax } from '../../auth/folder/pla
 import type { AuthStore } from '../../auth/folder/store.js';
 import { operatorMode } from '../../auth/keys.js';
 import { factsOf } from '../../session/cluster-view.js';
+import type { Heard } from '../plan/sightings.js';
 import { earlierMembersFinding } from '../rolling/upgrade-path.js';
-import type { Heard } from '../sightings.js';
 
 export const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
 

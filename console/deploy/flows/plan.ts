@@ -25,8 +25,8 @@ import { plural } from '../../presentation/format.js';
 import { type ConfirmFlags, namedInScript } from '../../terminal/confirm.js';
 import { type CommandContext, usageError } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { readArchive } from '../archive.js';
-import { isReplacing } from '../plan.js';
+import { isReplacing } from '../plan/plan.js';
+import { readArchive } from '../remote/archive.js';
 import {
   admin,
   installLines,
@@ -205,13 +205,13 @@ async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: 
   const deployment = store.read();
   if (identityOf(deployment, admin.role, admin.name) !== undefined || wasRevoked(deployment, admin)) return;
   // When all keys are replaced, the plan of a new deployment also has hosts that were added later.
-  const { ensureKey } = await import('../write-bundles.js');
+  const { ensureKey } = await import('../plan/write-bundles.js');
   for (const { id } of plan.platform === 'systemd' ? stayingHosts(plan) : []) await ensureKey(store, id, now);
   await addIdentity(store, admin, now);
 }
 
 async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
-  const { writeBundle } = await import('../write-bundles.js');
+  const { writeBundle } = await import('../plan/write-bundles.js');
   const addresses = stayingHosts(plan).map(({ address }) => address);
   if (!dryRun) await createKeys(store, cluster, plan, addresses);
   const hosts: Made['hosts'][number][] = [];
@@ -234,7 +234,7 @@ async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryR
 }
 
 async function forKubernetes(store: AuthStore, cluster: string, plan: KubernetesPlan, dryRun: boolean): Promise<Made> {
-  const { natsHostsOf, writeManifests } = await import('../kubernetes.js');
+  const { natsHostsOf, writeManifests } = await import('../kubernetes/manifests.js');
   if (!dryRun) await createKeys(store, cluster, plan, natsHostsOf(plan));
   const manifests = dryRun ? manifestsFileOf(store) : await writeManifests(store, plan, Date.now());
   const isExposed = plan.externalHosts.length > 0;

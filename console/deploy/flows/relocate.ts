@@ -24,9 +24,9 @@ import {
   oldHostFindings,
   originalFindings,
   sshFlag,
-} from '../move.js';
-import { relocationRefusal, successorPlan } from '../plan.js';
-import { answersIn, type Greetings, greetingsAt, type NatsPort, type Sightings } from '../sightings.js';
+} from '../plan/move.js';
+import { relocationRefusal, successorPlan } from '../plan/plan.js';
+import { answersIn, type Greetings, greetingsAt, type NatsPort, type Sightings } from '../plan/sightings.js';
 import { shortPath } from './folder.js';
 import { heardStatuses, type Installer } from './install-planned.js';
 
@@ -113,7 +113,7 @@ export async function moveHosts(context: CommandContext, stored: HostsPlan, give
   for (const [at, { id, address }] of stayingHosts(stored).entries())
     if (address !== hosts[at]) out.note(`${id} moves from ${address} to ${hosts[at]}.`);
   out.warn('if the disks were copied, the old machines must stay off: two copies of a controller can lose writes.');
-  if (!given.dryRun) await (await import('../write-bundles.js')).adoptPlan(store, plan, Date.now());
+  if (!given.dryRun) await (await import('../plan/write-bundles.js')).adoptPlan(store, plan, Date.now());
   const { dir } = folderFlags(store);
   const installs = due.map((host) =>
     installLine(store, host, isCutOff(host.id, heard, 'unknown') === 'no' ? '' : ' --accept-downtime'),
@@ -189,7 +189,7 @@ export async function replaceLostHosts(
   const purpose = 'give up these hosts, and plan new ones';
   await confirm({ out, signal }, { action: 'replace', word: cluster, purpose, yes: given.yes });
   if (!given.yes) await refuseIfAlive();
-  const { adoptSuccessor } = await import('../write-bundles.js');
+  const { adoptSuccessor } = await import('../plan/write-bundles.js');
   const kept = shortPath(await adoptSuccessor(store, plan, Date.now()));
   out.note(`The old plan is kept in ${kept}. If the old hosts return, see "New addresses" in docs/reference/hosts.md.`);
   return successorProcedure(folder, plan);

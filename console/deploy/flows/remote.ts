@@ -10,7 +10,7 @@ import type { ClientSettings } from '../../session/session.js';
 import type { CheckFlags } from '../../terminal/confirm.js';
 import { type CommandContext, followUp } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { RemoteHost } from '../remote-host.js';
+import { RemoteHost } from '../remote/remote-host.js';
 import { type Progress, StoppedWithAdvice } from '../rolling/run.js';
 
 export interface RemoteOptions extends ClientSettings, CheckFlags {

@@ -26,8 +26,8 @@ import { type ClientSettings, withSession } from '../../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
-import { plannedHost, withoutHost } from '../plan.js';
-import { adoptHosts } from '../write-bundles.js';
+import { plannedHost, withoutHost } from '../plan/plan.js';
+import { adoptHosts } from '../plan/write-bundles.js';
 import {
   currentPlan,
   detourOf,

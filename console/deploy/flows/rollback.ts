@@ -13,8 +13,8 @@ import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { bareReason, requireChecks } from '../../terminal/refusal.js';
-import { plannedHost } from '../plan.js';
-import type { RemoteHost } from '../remote-host.js';
+import { plannedHost } from '../plan/plan.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { staleFolderRemedy } from '../rolling/checks.js';
 import {
   clusterPatienceMs,

@@ -10,9 +10,9 @@ import { confirm, replanning } from '../../terminal/confirm.js';
 import { type CommandContext, inTarget } from '../../terminal/context.js';
 import { done } from '../../terminal/output.js';
 import { requireChecks } from '../../terminal/refusal.js';
-import type { PackageFile } from '../package-file.js';
-import { plannedHost } from '../plan.js';
-import type { RemoteHost } from '../remote-host.js';
+import { plannedHost } from '../plan/plan.js';
+import type { PackageFile } from '../remote/package-file.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { inRollingOrder } from '../rolling/checks.js';
 import { abandonedOperation, cancelOperation, type Members, readMembers } from '../rolling/restart.js';
 import {

@@ -9,8 +9,8 @@ import { featureGateNames, understandsGate } from '../../../messaging/wire/featu
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { HostsPlan } from '../../auth/folder/plan-file.js';
-import { type PackageKind, upgradeRefusal } from '../archive.js';
-import type { RemoteHost } from '../remote-host.js';
+import { type PackageKind, upgradeRefusal } from '../remote/archive.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import type { Members } from './restart.js';
 
 export const staleFolderRemedy =

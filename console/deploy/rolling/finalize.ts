@@ -6,7 +6,7 @@ import { ignoring, QuorateError } from '../../../messaging/wire/errors.js';
 import { featureGateNames, understandsGate } from '../../../messaging/wire/feature-gates.js';
 import { newRequestId } from '../../../messaging/wire/identifiers.js';
 import { readCluster } from '../../session/cluster-view.js';
-import type { RemoteHost } from '../remote-host.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { type ClusterSession, type Members, readMembers } from './restart.js';
 import { idsOf } from './run.js';
 

@@ -9,8 +9,8 @@ import { isDrivenByDeploy, isHostReservation } from '../../../messaging/wire/ide
 import type { Finding } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type HostsPlan, withKnownHosts } from '../../auth/folder/plan-file.js';
-import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../quorum-check.js';
-import type { Previous } from '../remote-host.js';
+import { downtimeAdvice, quorumFinding, unknownFinding, withAcceptedDowntime } from '../plan/quorum-check.js';
+import type { Previous } from '../remote/remote-host.js';
 import type { Members } from './restart.js';
 
 export interface RollbackFacts extends Previous {

@@ -7,8 +7,8 @@ import { inOrder } from '../../../messaging/util/words.js';
 import { QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import type { HostsPlan } from '../../auth/folder/plan-file.js';
 import { type ClusterView, factsOf, readCluster, viewOf } from '../../session/cluster-view.js';
-import type { RemoteHost } from '../remote-host.js';
-import { isBusy } from '../reservation.js';
+import { isBusy } from '../host/reservation.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { inRollingOrder } from './checks.js';
 import {
   abandonedOperation,

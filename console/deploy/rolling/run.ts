@@ -14,10 +14,10 @@ import type { HostsPlan } from '../../auth/folder/plan-file.js';
 import type { AuthStore } from '../../auth/folder/store.js';
 import { openKeys } from '../../auth/keys.js';
 import { isNewer } from '../../presentation/versions.js';
-import { hostOperatorCreds } from '../host-operator.js';
-import type { PackageFile } from '../package-file.js';
-import type { RemoteHost } from '../remote-host.js';
-import { bundleOf, writeBundle } from '../write-bundles.js';
+import { hostOperatorCreds } from '../plan/host-operator.js';
+import { bundleOf, writeBundle } from '../plan/write-bundles.js';
+import type { PackageFile } from '../remote/package-file.js';
+import type { RemoteHost } from '../remote/remote-host.js';
 import { gatesFinding, hostFinding, inRollingOrder, lastServerFindings, planFinding } from './checks.js';
 import { endRenewal, recordRenewed, renewedHosts } from './renewal.js';
 import {

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { runSsh } from '../../../console/deploy/ssh.js';
+import { runSsh } from '../../../console/deploy/remote/ssh.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 

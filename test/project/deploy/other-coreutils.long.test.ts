@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { remoteWord } from '../../../console/deploy/ssh.js';
+import { remoteWord } from '../../../console/deploy/remote/ssh.js';
 import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

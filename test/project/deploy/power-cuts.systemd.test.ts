@@ -5,8 +5,8 @@
 import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { stepWords } from '../../../console/deploy/host-steps.js';
-import { remoteWord } from '../../../console/deploy/ssh.js';
+import { stepWords } from '../../../console/deploy/remote/host-steps.js';
+import { remoteWord } from '../../../console/deploy/remote/ssh.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { sampledByName } from '../../support/sample.js';
 import { once } from '../../support/shared-setup.js';

@@ -1,7 +1,7 @@
 /** Reads the settings in a unit's environment from a stand-in for systemctl. */
 import { writeFileSync } from 'node:fs';
 import test from 'ava';
-import { controllerEnvironment } from '../../../console/deploy/system.js';
+import { controllerEnvironment } from '../../../console/deploy/host/system.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 test("the controller's variables come from the manager, the unit and its files, and not from the caller", async (t) => {

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { platformIn, platformScript } from '../../../console/deploy/archive.js';
+import { platformIn, platformScript } from '../../../console/deploy/remote/archive.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';

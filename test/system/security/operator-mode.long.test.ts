@@ -9,7 +9,7 @@ import { serversOf, withoutIdentity } from '../../../console/auth/folder/deploym
 import { writePlan } from '../../../console/auth/folder/plan-file.js';
 import { setHosts } from '../../../console/auth/operator/index.js';
 import { signingKeyFile } from '../../../console/auth/operator/signing-keys.js';
-import { firstPlan } from '../../../console/deploy/plan.js';
+import { firstPlan } from '../../../console/deploy/plan/plan.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { endpointFileName, writeEndpointFile } from '../../../messaging/clients/router/disk/endpoint-file.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

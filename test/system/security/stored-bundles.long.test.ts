@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { readAccount } from '../../../console/auth/operator/account.js';
-import { decodeBundle } from '../../../console/deploy/bundle.js';
+import { decodeBundle } from '../../../console/deploy/plan/bundle.js';
 import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { quorateWith } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';

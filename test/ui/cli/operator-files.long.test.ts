@@ -9,7 +9,7 @@ import { writePlan } from '../../../console/auth/folder/plan-file.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { withContext } from '../../../console/cli/config/target.js';
 import { renderMan } from '../../../console/cli/description/man.js';
-import { firstPlan } from '../../../console/deploy/plan.js';
+import { firstPlan } from '../../../console/deploy/plan/plan.js';
 import { parseYaml } from '../../../console/formats/yaml/typed-yaml.js';
 import { withoutSecrets } from '../../../console/inspect/support-bundle.js';
 import { chooseContext, readContexts } from '../../../console/session/contexts.js';

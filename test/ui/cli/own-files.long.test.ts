@@ -5,7 +5,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { DemoDirectory } from '../../../console/demo/record.js';
-import { removeWithinDisk } from '../../../console/deploy/removal.js';
+import { removeWithinDisk } from '../../../console/deploy/host/removal.js';
 import { WrittenFiles } from '../../../messaging/files/written-files.js';
 import { removeWorkFiles } from '../../../node/storage/directory/files.js';
 import { callQuorate } from '../../support/cli.js';

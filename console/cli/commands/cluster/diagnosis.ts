@@ -2,7 +2,7 @@
 
 import { holderOfCreds } from '../../../../messaging/nats/credentials/creds.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
-import { hostConfigPaths, units } from '../../../deploy/layout.js';
+import { hostConfigPaths, units } from '../../../deploy/host/layout.js';
 import { durationMs, path, text } from '../../../formats/value-schemas.js';
 import { checkedRoles, type Role } from '../../../inspect/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
@@ -119,7 +119,7 @@ export const checkNatsCommand = defineCommand({
     const [{ gatherNats }, { judgeNats, serverCount }, { unreadableFindings }, { storedProxy }] = await Promise.all([
       import('../../../inspect/nats-check/gather.js'),
       import('../../../inspect/nats-check/judge.js'),
-      import('../../../deploy/unit-access.js'),
+      import('../../../deploy/host/unit-access.js'),
       import('../../../auth/enrolment/router-proxy.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);

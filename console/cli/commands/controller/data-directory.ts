@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
-import * as at from '../../../deploy/layout.js';
+import * as at from '../../../deploy/host/layout.js';
 import { text } from '../../../formats/value-schemas.js';
 import type { ExitCode } from '../../../terminal/context.js';
 import {

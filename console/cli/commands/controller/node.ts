@@ -8,8 +8,8 @@ import { withoutUserInfo } from '../../../../messaging/nats/credentials/security
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { spokenVersions } from '../../../../messaging/wire/protocol.js';
-import { upgradePendingFile } from '../../../deploy/layout.js';
-import { deployedPlace } from '../../../deploy/own-place.js';
+import { upgradePendingFile } from '../../../deploy/host/layout.js';
+import { deployedPlace } from '../../../deploy/host/own-place.js';
 import { anyText, durationMs, integer, list, path, text } from '../../../formats/value-schemas.js';
 import { connectionOptions } from '../../../session/session.js';
 import { aborted } from '../../../terminal/context.js';

@@ -2,7 +2,7 @@
 
 import { nodeIdSchema } from '../../../../messaging/wire/identifiers.js';
 import { hostSchema } from '../../../auth/folder/host.js';
-import { readArchive } from '../../../deploy/archive.js';
+import { readArchive } from '../../../deploy/remote/archive.js';
 import { text } from '../../../formats/value-schemas.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import {

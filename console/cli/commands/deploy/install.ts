@@ -1,8 +1,8 @@
 /** `quorate deploy install`, `uninstall` and `router`: the commands that root runs on a host. */
 
 import { configuredRouter } from '../../../auth/enrolment/router-config.js';
-import * as at from '../../../deploy/layout.js';
-import { hostConfigPaths } from '../../../deploy/layout.js';
+import * as at from '../../../deploy/host/layout.js';
+import { hostConfigPaths } from '../../../deploy/host/layout.js';
 import { durationMs, path } from '../../../formats/value-schemas.js';
 import { parseConfigFile } from '../../../formats/yaml/config-file.js';
 import {

@@ -10,7 +10,7 @@ import { type KubernetesPlan, type Plan, votersMax } from '../../../auth/folder/
 import { refuseUnreachable } from '../../../deploy/flows/folder.js';
 import { checkedHosts, planDeployment, replacesHosts } from '../../../deploy/flows/plan.js';
 import { defaultNatsImage } from '../../../deploy/flows/plan-pods.js';
-import { firstPlan } from '../../../deploy/plan.js';
+import { firstPlan } from '../../../deploy/plan/plan.js';
 import { integer, text } from '../../../formats/value-schemas.js';
 import { usageError } from '../../../terminal/context.js';
 import { dryRunSetting, setting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';

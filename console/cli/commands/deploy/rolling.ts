@@ -61,7 +61,7 @@ const upgradeCommand = defineFolderCommand({
     'Upgrade all hosts': 'quorate deploy upgrade quorate-0.13.0.tgz --ssh root',
   },
   async run(context, given) {
-    const { readPackageFile } = await import('../../../deploy/package-file.js');
+    const { readPackageFile } = await import('../../../deploy/remote/package-file.js');
     await (await import('../../../deploy/flows/upgrade.js')).changeHosts(context, given, readPackageFile(given.file));
   },
 });

@@ -3,7 +3,7 @@ import test from 'ava';
 import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../../console/auth/folder/plan-file.js';
 import { chooseLinks } from '../../../../console/auth/operator/leaf-links.js';
 import { withLevel } from '../../../../console/auth/operator/revocations.js';
-import { firstPlan, withHost, withoutHost } from '../../../../console/deploy/plan.js';
+import { firstPlan, withHost, withoutHost } from '../../../../console/deploy/plan/plan.js';
 import { changedHosts } from '../../../../messaging/rules/registers/host-register.js';
 import { dayMs } from '../../../../messaging/util/time-units.js';
 import { type AuditResult, type AuditTarget, ServerAudit } from '../../../../node/server/enrolment/server-audit.js';

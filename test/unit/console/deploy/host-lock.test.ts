@@ -2,8 +2,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { RemoteHost } from '../../../../console/deploy/remote-host.js';
-import { remoteWord } from '../../../../console/deploy/ssh.js';
+import { RemoteHost } from '../../../../console/deploy/remote/remote-host.js';
+import { remoteWord } from '../../../../console/deploy/remote/ssh.js';
 import { ownMounts } from '../../../support/small-disk.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 

@@ -1,10 +1,10 @@
 /** The rules and the advice of `quorate deploy` for hosts that are occupied, moved or lost. */
 import test from 'ava';
 import { entriesOfPlan, type HostsPlan, withKnownHosts } from '../../../../console/auth/folder/plan-file.js';
-import { occupiedRemedy } from '../../../../console/deploy/host-checks.js';
-import { needsBundle, stateFinding } from '../../../../console/deploy/host-state.js';
-import { movedPlan, moveRefusal } from '../../../../console/deploy/move.js';
-import { firstPlan, successorPlan, withHost, withoutHost } from '../../../../console/deploy/plan.js';
+import { occupiedRemedy } from '../../../../console/deploy/host/host-checks.js';
+import { movedPlan, moveRefusal } from '../../../../console/deploy/plan/move.js';
+import { firstPlan, successorPlan, withHost, withoutHost } from '../../../../console/deploy/plan/plan.js';
+import { needsBundle, stateFinding } from '../../../../console/deploy/remote/host-state.js';
 import { forPod } from '../../../../messaging/rules/health/word/pods.js';
 import { mergeHosts } from '../../../../messaging/rules/registers/host-register.js';
 

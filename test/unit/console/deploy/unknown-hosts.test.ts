@@ -1,7 +1,6 @@
 /** Each probe that guards a change has three results. Unknown warns, and only evidence refuses. */
 import test from 'ava';
-import { aliasFindings } from '../../../../console/deploy/addresses.js';
-import { stateFinding } from '../../../../console/deploy/host-state.js';
+import { aliasFindings } from '../../../../console/deploy/plan/addresses.js';
 import {
   addressesLeft,
   isCutOff,
@@ -9,9 +8,10 @@ import {
   moveRefusal,
   oldHostFindings,
   originalFindings,
-} from '../../../../console/deploy/move.js';
-import { firstPlan } from '../../../../console/deploy/plan.js';
-import type { Greetings } from '../../../../console/deploy/sightings.js';
+} from '../../../../console/deploy/plan/move.js';
+import { firstPlan } from '../../../../console/deploy/plan/plan.js';
+import type { Greetings } from '../../../../console/deploy/plan/sightings.js';
+import { stateFinding } from '../../../../console/deploy/remote/host-state.js';
 import { unseenFindings } from '../../../../console/operations/founders.js';
 import { movedEntry } from '../../../../messaging/rules/registers/host-register.js';
 import type { Finding } from '../../../../messaging/wire/schemas/operations.js';

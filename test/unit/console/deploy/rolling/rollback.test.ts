@@ -1,7 +1,7 @@
 /** The decisions and the course of a rollback, with hosts that a model stands in for, and no connection to NATS. */
 import test from 'ava';
-import { firstPlan } from '../../../../../console/deploy/plan.js';
-import type { HostFacts } from '../../../../../console/deploy/remote-host.js';
+import { firstPlan } from '../../../../../console/deploy/plan/plan.js';
+import type { HostFacts } from '../../../../../console/deploy/remote/remote-host.js';
 import { type HostRollback, rollBack } from '../../../../../console/deploy/rolling/rollback.js';
 import {
   type Observed,

@@ -7,14 +7,15 @@ import test from 'ava';
 import { extendAuthority, makeAuthority } from '../../../../../console/auth/certificates/certificate.js';
 import { AuthStore } from '../../../../../console/auth/folder/store.js';
 import { addIdentity, createOperatorDeployment } from '../../../../../console/auth/operator/index.js';
-import { certificateFindings } from '../../../../../console/deploy/bundle-checks.js';
 import { retirementAdvice } from '../../../../../console/deploy/flows/remove-hosts.js';
-import { hostOperatorCreds } from '../../../../../console/deploy/host-operator.js';
-import { newHostFinding } from '../../../../../console/deploy/new-host.js';
-import { readPackageFile } from '../../../../../console/deploy/package-file.js';
-import { firstPlan } from '../../../../../console/deploy/plan.js';
-import { quorumFinding, withAcceptedDowntime } from '../../../../../console/deploy/quorum-check.js';
-import { type HostFacts, RemoteHost } from '../../../../../console/deploy/remote-host.js';
+import { certificateFindings } from '../../../../../console/deploy/host/bundle-checks.js';
+import { hostOperatorCreds } from '../../../../../console/deploy/plan/host-operator.js';
+import { firstPlan } from '../../../../../console/deploy/plan/plan.js';
+import { quorumFinding, withAcceptedDowntime } from '../../../../../console/deploy/plan/quorum-check.js';
+import { newHostFinding } from '../../../../../console/deploy/remote/new-host.js';
+import { readPackageFile } from '../../../../../console/deploy/remote/package-file.js';
+import { type HostFacts, RemoteHost } from '../../../../../console/deploy/remote/remote-host.js';
+import { installThroughSsh, runSsh } from '../../../../../console/deploy/remote/ssh.js';
 import {
   hostFinding,
   inRollingOrder,
@@ -24,7 +25,6 @@ import {
 import { probationProblem } from '../../../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../../../console/deploy/rolling/restart.js';
-import { installThroughSsh, runSsh } from '../../../../../console/deploy/ssh.js';
 import { withRenewalIn } from '../../../../../messaging/nats/credentials/authority-renewal.js';
 import { worseFindings } from '../../../../../messaging/rules/operations/confirmed-plan.js';
 import { gatesToRaise } from '../../../../../node/server/leader/gate-keeper.js';

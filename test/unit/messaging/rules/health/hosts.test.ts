@@ -2,8 +2,8 @@
 
 import test from 'ava';
 import { judgeHost } from '../../../../../console/deploy/flows/host-doctor.js';
-import { credsFile } from '../../../../../console/deploy/layout.js';
-import { deployedPlace } from '../../../../../console/deploy/own-place.js';
+import { credsFile } from '../../../../../console/deploy/host/layout.js';
+import { deployedPlace } from '../../../../../console/deploy/host/own-place.js';
 import type { Inspection } from '../../../../../messaging/nats/probes/server-inspector.js';
 import { hostsOf } from '../../../../../messaging/rules/health/judge/hosts.js';
 import { judgeHealth } from '../../../../../messaging/rules/health/judge/judge.js';

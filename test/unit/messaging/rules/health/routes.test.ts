@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import type { ServerInfo } from 'nats';
 import { type MoveFacts, serverWithLeader } from '../../../../../console/client/leader-search/leader-choice.js';
 import { LeaderTracker } from '../../../../../console/client/leader-search/search.js';
-import { quorumFinding } from '../../../../../console/deploy/quorum-check.js';
+import { quorumFinding } from '../../../../../console/deploy/plan/quorum-check.js';
 import { judgeElsewhere } from '../../../../../console/operations/elsewhere.js';
 import { factsOf } from '../../../../../console/session/cluster-view.js';
 import type { ApiClient, RequestOptions } from '../../../../../messaging/clients/api/client.js';

@@ -1,0 +1,67 @@
+/** Judges an agent's new rules by the programs that were healthy under its earlier ones. */
+import { isDeepStrictEqual } from 'node:util';
+import type { RouterLogCodeName } from '../../../messaging/clients/router/log-codes.js';
+import { hasLogField } from '../../../messaging/util/log-line.js';
+import { QuorateError } from '../../../messaging/wire/errors.js';
+import { units } from '../host/layout.js';
+import { type Patience, silence, whileRunning } from '../host/started.js';
+import { logOf, type UnitState, unitState, withLog } from '../host/system.js';
+import type { AgentProgram } from './agent-unit.js';
+
+export interface Watched extends Pick<AgentProgram, 'name' | 'types'> {
+  /** Only a changed rule is to blame if the running config no longer gives usable files. */
+  readonly isChanged: boolean;
+}
+
+const stateCode = 'router.program.state' satisfies RouterLogCodeName;
+
+/** The last state of each program in the log of one run of the agent. */
+function loggedStates(run: UnitState) {
+  const lines = logOf(run, 1_000)
+    .split('\n')
+    .filter((line) => hasLogField(line, 'code', stateCode));
+  return ({ types }: Pick<AgentProgram, 'types'>) => {
+    const line = lines.findLast((text) => hasLogField(text, 'type', types[0] ?? ''));
+    return line && (['running', 'unhealthy', 'refused'] as const).find((state) => hasLogField(line, 'state', state));
+  };
+}
+
+/** The agent is asked first, because a `health` may need the user or the variables of the unit. */
+export async function healthyOf(programs: readonly AgentProgram[]): Promise<readonly AgentProgram[]> {
+  const run = unitState(units.router);
+  const stateOf = run.isActive ? loggedStates(run) : undefined;
+  const healthy: AgentProgram[] = [];
+  for (const each of programs) if (stateOf?.(each) === 'running' || (await each.isHealthy())) healthy.push(each);
+  return healthy;
+}
+
+/** The rules that take the place of those whose programs were healthy. A rule may have got another name. */
+export function successorsOf(healthy: readonly AgentProgram[], next: readonly AgentProgram[]): readonly Watched[] {
+  return next.flatMap(({ name, types, rule }) => {
+    const earlier = healthy.find((each) => each.name === name || each.types.some((type) => types.includes(type)));
+    return earlier === undefined ? [] : { name, types, isChanged: !isDeepStrictEqual(earlier.rule, rule) };
+  });
+}
+
+/**
+ * Waits until the agent that has just started has rendered and checked the files of each rule, and has run its `health`.
+ * @throws QuorateError `operation-failed` | `process-ended` | `timeout`
+ */
+export async function awaitPrograms(watched: readonly Watched[], patience: Patience): Promise<void> {
+  const unit = units.router;
+  const run = unitState(unit);
+  const look = () => {
+    const stateOf = loggedStates(run);
+    const found = watched.map((each) => ({ ...each, state: stateOf(each) }));
+    const failed = found.find(({ state, isChanged }) => state === 'unhealthy' || (isChanged && state === 'refused'));
+    return failed || found.every(({ state }) => state) ? { failed } : undefined;
+  };
+  const outcome = await whileRunning([unit], patience, look);
+  if (outcome === undefined) throw silence('the agent has not finished the first checks of its programs', unit);
+  const { failed } = outcome;
+  if (failed === undefined) return;
+  const what = failed.state === 'unhealthy' ? 'is unhealthy' : 'refuses the files of its running config';
+  throw new QuorateError('operation-failed', `the program of the rule ${failed.name} ${what}`, {
+    remedy: withLog(unit, 'Correct the rule, and run the same command again.'),
+  });
+}
