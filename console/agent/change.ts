@@ -3,14 +3,14 @@ import assert from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { blame } from '../../messaging/clients/router/config/blame.js';
 import { changedKeysByType, keysByType } from '../../messaging/clients/router/config/data-by-type.js';
-import { abortAfter, CommandError, endingOf, type RuleCommands } from './commands.js';
-import { checkDraft, type Draft, draftOf } from './draft.js';
+import { abortAfter, CommandError, endingOf, type RuleCommands } from './commands/commands.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
-import { hasOtherContents } from './file-version.js';
+import { checkDraft, type Draft, draftOf } from './files/draft.js';
+import { hasOtherContents } from './files/file-version.js';
+import type { SiteFiles } from './files/site-files.js';
 import type { Call, Probe, Program } from './program.js';
-import type { SavedSet } from './record.js';
+import type { SavedSet } from './record/record.js';
 import type { ApplyRule } from './rules/rule.js';
-import type { SiteFiles } from './site-files.js';
 
 export interface RuleParts {
   readonly rule: ApplyRule;

@@ -6,13 +6,13 @@ import { dataKeyOf, revisionOf } from '../../messaging/clients/router/config/var
 import { reasonOf } from '../../messaging/files/text-file.js';
 import { withMasks } from '../../messaging/util/masks.js';
 import type { JsonMap } from '../../messaging/wire/kinds/document.js';
-import { RuleCommands, type RuleContext } from './commands.js';
-import { checkDraft, draftOf } from './draft.js';
-import { differingPaths, type FileVersion } from './file-version.js';
-import { filesBelow } from './folder.js';
+import { RuleCommands, type RuleContext } from './commands/commands.js';
+import { runShell } from './commands/shell.js';
+import { checkDraft, draftOf } from './files/draft.js';
+import { differingPaths, type FileVersion } from './files/file-version.js';
+import { filesBelow } from './files/folder.js';
+import { SiteFiles } from './files/site-files.js';
 import { type ApplyRule, scopeOf } from './rules/rule.js';
-import { runShell } from './shell.js';
-import { SiteFiles } from './site-files.js';
 
 export interface RulePreview {
   readonly rule: string;

@@ -1,8 +1,8 @@
 /** Finds the configs of a rule whose newest data has no effect on its files, so that this router is no test of them. */
 import { isDeepStrictEqual } from 'node:util';
 import { dataOfType, withDataOfType } from '../../messaging/clients/router/config/data-by-type.js';
-import { sha256Of } from './file-version.js';
-import type { SavedSet } from './record.js';
+import { sha256Of } from './files/file-version.js';
+import type { SavedSet } from './record/record.js';
 
 type Effects = Pick<SavedSet, 'earlier' | 'unchanged'>;
 

@@ -14,13 +14,13 @@ import type { RouterLogCodeName } from '../../messaging/clients/router/log-codes
 import { tryOr } from '../../messaging/util/try-or.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import type { Inspection } from '../../messaging/wire/schemas/inspection.js';
-import { attributesWarning } from './attributes.js';
-import { DeliveredRules } from './delivered-rules.js';
-import { bounded, type RecentLog } from './inspection.js';
-import { findNamespace } from './real-paths.js';
+import { findNamespace } from './commands/real-paths.js';
+import { DeliveredRules } from './delivered/delivered-rules.js';
+import { localSetOf, type SiteRules, startingRules, type Verified } from './delivered/rules-record.js';
+import { type AgentOptions, RunningRules } from './delivered/running-rules.js';
+import { attributesWarning } from './files/attributes.js';
+import { bounded, type RecentLog } from './inspection/inspection.js';
 import { type ApplyRules, rulesNeedingRealPaths } from './rules/rule.js';
-import { localSetOf, type SiteRules, startingRules, type Verified } from './rules-record.js';
-import { type AgentOptions, RunningRules } from './running-rules.js';
 
 export class Agent {
   readonly #site: SiteRules;

@@ -6,8 +6,8 @@ import { reasonOf } from '../../messaging/files/text-file.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { idOf } from '../local/programs.js';
-import { type FileVersion, permittedOwner, realPathOf, refuseUnmanageable } from './file-version.js';
-import { isBelow, overlaps } from './folder.js';
+import { type FileVersion, permittedOwner, realPathOf, refuseUnmanageable } from './files/file-version.js';
+import { isBelow, overlaps } from './files/folder.js';
 import type { ApplyRules, FileRule } from './rules/rule.js';
 
 /** The ids that a rule sets. */

@@ -13,13 +13,13 @@ import { tryOr } from '../../messaging/util/try-or.js';
 import type { InspectedProgram } from '../../messaging/wire/schemas/inspection.js';
 import type { ReportedRule } from '../../messaging/wire/schemas/rollout.js';
 import { change, type RuleParts } from './change.js';
-import { CommandError, RuleCommands, type RuleContext } from './commands.js';
-import { differingPaths, type FileVersion, sha256Of } from './file-version.js';
-import { inspectFiles } from './inspect-files.js';
+import { CommandError, RuleCommands, type RuleContext } from './commands/commands.js';
+import { differingPaths, type FileVersion, sha256Of } from './files/file-version.js';
+import { isFirstConfig, SiteFiles } from './files/site-files.js';
+import { inspectFiles } from './inspection/inspect-files.js';
 import { type Call, Program } from './program.js';
-import { mapValues } from './record.js';
+import { mapValues } from './record/record.js';
 import { type ApplyRule, hashOfRule, scopeOf, typesOf } from './rules/rule.js';
-import { isFirstConfig, SiteFiles } from './site-files.js';
 
 /** The unit opens a folder by mounting it, which does not outlast the folder. */
 const readOnlyRemedy = '; if the folder is new, run `quorate deploy router` on the site';

@@ -2,10 +2,10 @@
 import { existsSync } from 'node:fs';
 import { type ApplyCall, StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
-import { endingOf, type RuleCommands, type RuleContext, succeeds } from './commands.js';
-import type { SavedSet } from './record.js';
-import type { Ending } from './shell.js';
-import type { SiteFiles } from './site-files.js';
+import { endingOf, type RuleCommands, type RuleContext, succeeds } from './commands/commands.js';
+import type { Ending } from './commands/shell.js';
+import type { SiteFiles } from './files/site-files.js';
+import type { SavedSet } from './record/record.js';
 
 export type Call = ApplyCall & { readonly signal: AbortSignal };
 

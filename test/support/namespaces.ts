@@ -1,4 +1,4 @@
-import { findNamespace } from '../../console/agent/real-paths.js';
+import { findNamespace } from '../../console/agent/commands/real-paths.js';
 
 /** Whether rules with `checkPaths: real` work on this machine. Most containers do not allow that. */
 export const hasRealPaths = findNamespace(process.env).problem === undefined;

@@ -1,11 +1,12 @@
 /** Says what `quorate deploy router` must know about the rules that it installs. */
 import { join } from 'node:path';
-import { RuleCommands, succeeds } from '../../agent/commands.js';
-import { targetOf } from '../../agent/file-version.js';
-import { leftBehind } from '../../agent/left-behind.js';
+import { RuleCommands, succeeds } from '../../agent/commands/commands.js';
+import { findNamespace } from '../../agent/commands/real-paths.js';
+import { leftBehind } from '../../agent/delivered/left-behind.js';
+import { startingRules } from '../../agent/delivered/rules-record.js';
+import { targetOf } from '../../agent/files/file-version.js';
 import { checkFileRule, checkPaths } from '../../agent/machine-check.js';
-import { findNamespace } from '../../agent/real-paths.js';
-import { readRecord } from '../../agent/record.js';
+import { readRecord } from '../../agent/record/record.js';
 import {
   type ApplyRule,
   type ApplyRules,
@@ -13,7 +14,6 @@ import {
   claimsOf,
   rulesNeedingRealPaths,
 } from '../../agent/rules/rule.js';
-import { startingRules } from '../../agent/rules-record.js';
 import { configuredRouter } from '../../auth/enrolment/router-config.js';
 import { hostConfigPaths, routerFolder, signersFile } from '../host/layout.js';
 import type { AgentInstallation, AgentProgram } from './agent-unit.js';

@@ -2,8 +2,8 @@
 import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { editsKeptMax } from '../../../console/agent/edit-keeper.js';
-import { legacyKeyOf } from '../../../console/agent/upgrade-record.js';
+import { editsKeptMax } from '../../../console/agent/files/edit-keeper.js';
+import { legacyKeyOf } from '../../../console/agent/record/upgrade-record.js';
 import { noConfig } from '../../../messaging/clients/router/config/guard-state.js';
 import { isAlive, signalIfThere } from '../../support/children.js';
 import { eventually } from '../../support/wait.js';

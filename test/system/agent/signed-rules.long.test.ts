@@ -1,8 +1,8 @@
 /** Who can give rules to a site, and how they are rolled out. With real agents and real keys of OpenSSH. */
 import { writeFileSync } from 'node:fs';
 import ava from 'ava';
+import { readRulesRecord, withRunning, writeRulesRecord } from '../../../console/agent/delivered/rules-record.js';
 import { signedRulesIn } from '../../../console/agent/rules/rules-config.js';
-import { readRulesRecord, withRunning, writeRulesRecord } from '../../../console/agent/rules-record.js';
 import { noBlocks } from '../../../messaging/contents/read.js';
 import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import { runQuorate } from '../../support/process.js';

@@ -123,7 +123,7 @@ export const routerCommand = defineCommand({
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
-      const { RecentLog } = await import('../../../agent/inspection.js');
+      const { RecentLog } = await import('../../../agent/inspection/inspection.js');
       const recent = new RecentLog();
       const log = recent.tee(routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel));
       const expiry = new ExpiryWatch({

@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import type { ShellResult } from '../../../../console/agent/commands/shell.js';
 import { handlerFor } from '../../../../console/agent/handler.js';
 import { ManagedFiles } from '../../../../console/agent/managed-files.js';
 import type { ApplyRule } from '../../../../console/agent/rules/rule.js';
-import type { ShellResult } from '../../../../console/agent/shell.js';
 import type { RouterClock } from '../../../../messaging/clients/router/clock.js';
 import { ConfigGuard } from '../../../../messaging/clients/router/config/config-guard.js';
 import { HandlerCalls } from '../../../../messaging/clients/router/config/config-handler.js';

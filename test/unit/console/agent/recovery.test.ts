@@ -1,7 +1,7 @@
 /** The agent's saved copies, and its repair of a program that does not run the loaded files. */
 import * as fs from 'node:fs';
 import test from 'ava';
-import { inlineBytesMax } from '../../../../console/agent/record.js';
+import { inlineBytesMax } from '../../../../console/agent/record/record.js';
 import { machine, never } from '../../../system/agent/support/machine.js';
 
 const padding = 'y\n'.repeat(inlineBytesMax);

@@ -1,9 +1,9 @@
 /** A machine with the real agent, and the model of a program that the agent configures. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Shell } from '../../../../../console/agent/commands/shell.js';
 import { Agent } from '../../../../../console/agent/index.js';
 import type { ApplyRule } from '../../../../../console/agent/rules/rule.js';
-import type { Shell } from '../../../../../console/agent/shell.js';
 import type { RouterClient } from '../../../../../messaging/clients/router/client.js';
 import { RouterProcess } from '../router-process.js';
 import type { Site } from '../site.js';

@@ -1,6 +1,6 @@
 /** A model of a proxy that an agent configures, with the commands of the agent's rule. It outlives the agent's process. */
 import { existsSync, readFileSync } from 'node:fs';
-import type { ShellOptions, ShellResult } from '../../../../../console/agent/shell.js';
+import type { ShellOptions, ShellResult } from '../../../../../console/agent/commands/shell.js';
 import type { Site } from '../site.js';
 
 export const types = ['proxy.v1', 'site.v1'] as const;

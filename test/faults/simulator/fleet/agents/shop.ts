@@ -1,7 +1,7 @@
 /** A machine with the real agent and two programs, which belong to two teams. */
 import { join } from 'node:path';
+import type { Shell } from '../../../../../console/agent/commands/shell.js';
 import { Agent } from '../../../../../console/agent/index.js';
-import type { Shell } from '../../../../../console/agent/shell.js';
 import type { RouterClient } from '../../../../../messaging/clients/router/client.js';
 import { RouterProcess } from '../router-process.js';
 import type { Site } from '../site.js';

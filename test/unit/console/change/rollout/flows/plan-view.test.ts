@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { runShell } from '../../../../../../console/agent/shell.js';
+import { runShell } from '../../../../../../console/agent/commands/shell.js';
 import type { Step } from '../../../../../../console/change/reconcile/step.js';
 import { PlanView } from '../../../../../../console/change/rollout/flows/plan-view.js';
 import { fieldChanges } from '../../../../../../console/presentation/field-changes.js';
