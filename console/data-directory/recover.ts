@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import type { RecoveryView, Survivor } from '../../messaging/rules/operations/recovery.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import { examineForRecovery, recoverDirectory } from '../../node/member/start/recover-directory.js';
-import { recoveryRecord } from '../../node/server/start/recovery-record.js';
+import { recoveryRecord } from '../../node/server/cluster/start/recovery-record.js';
 import { betterCopyFindings } from '../../node/storage/directory/better-copies.js';
 import * as storage from '../../node/storage/index.js';
 import { isOfService, startService } from '../deploy/host/own-place.js';

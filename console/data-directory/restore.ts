@@ -8,7 +8,7 @@ import { withRegularFile } from '../../messaging/files/given-file.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import { formatPosition, type Position } from '../../messaging/wire/position.js';
 import type { Finding } from '../../messaging/wire/schemas/operations.js';
-import * as offline from '../../node/server/start/restore-offline.js';
+import * as offline from '../../node/server/cluster/start/restore-offline.js';
 import { startService } from '../deploy/host/own-place.js';
 import { originOf } from '../local/user.js';
 import { elsewhereFindings, lookElsewhere, refuseBesideLeader } from '../operations/elsewhere.js';

@@ -27,6 +27,11 @@ import {
   openStorage,
 } from '../storage/index.js';
 import { answerAsNatsService } from './api/nats-service.js';
+import { testServer, testUntilKnown, warnOfInsecurity } from './cluster/start/open-server.js';
+import { returnHome, serversOfPod } from './cluster/start/preferred-nats-server.js';
+import { openWhenAccepted } from './cluster/start/refused-key.js';
+import { decideStartMode, type StartMode } from './cluster/start/start-mode.js';
+import { HostWatch } from './cluster/watch/host.js';
 import type { ControllerConfig } from './config.js';
 import type { Connections, ControllerOptions } from './context/index.js';
 import { type ConnectionName, connectionNames } from './context/nats-outage.js';
@@ -36,11 +41,6 @@ import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { Observer } from './observe/index.js';
 import { natsStatusOf } from './publish/nats-status.js';
-import { testServer, testUntilKnown, warnOfInsecurity } from './start/open-server.js';
-import { returnHome, serversOfPod } from './start/preferred-nats-server.js';
-import { openWhenAccepted } from './start/refused-key.js';
-import { decideStartMode, type StartMode } from './start/start-mode.js';
-import { HostWatch } from './watch/host.js';
 
 export { timingOf } from '../member/timing.js';
 

@@ -2,7 +2,7 @@
 
 import type { ApiVerb } from '../../../messaging/wire/schemas/api.js';
 import { readBarrier } from '../../member/callers/requests.js';
-import type { BaselineBarrier } from '../leader/baseline-barrier.js';
+import type { BaselineBarrier } from '../cluster/leader/baseline-barrier.js';
 import type { ApiHandlers } from './dispatch.js';
 import type { Serving } from './verbs/serving.js';
 

@@ -1,12 +1,12 @@
 /** Puts the handlers of the API's verbs together. Each file in `verbs` serves one subject. */
 
 import { Idempotency } from '../changes/idempotency.js';
+import type { BaselineBarrier } from '../cluster/leader/baseline-barrier.js';
 import type { Context } from '../context/index.js';
-import type { BaselineBarrier } from '../leader/baseline-barrier.js';
-import { ConfigHistory } from '../rollouts/config-history.js';
-import { ReportCounter } from '../rollouts/report-counter.js';
-import type { RolloutTimer } from '../rollouts/rollout-timer.js';
-import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
+import { ConfigHistory } from '../fleet/rollouts/config-history.js';
+import { ReportCounter } from '../fleet/rollouts/report-counter.js';
+import type { RolloutTimer } from '../fleet/rollouts/rollout-timer.js';
+import type { StagedRollouts } from '../fleet/rollouts/staged-rollouts.js';
 import { behindBaseline } from './behind-baseline.js';
 import type { ApiHandlers } from './dispatch.js';
 import { contentVerbs } from './verbs/contents.js';

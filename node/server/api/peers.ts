@@ -12,16 +12,16 @@ import {
   restoreAskSchema,
   restoreDiscardSchema,
 } from '../../member/transport/peer-messages.js';
+import type { OperationService } from '../cluster/operations/index.js';
+import type { RestoreFiles } from '../cluster/operations/restore-files.js';
+import { type Bootstrapper, promiseAskSchema } from '../cluster/start/bootstrap-expect.js';
+import type { Candidate } from '../cluster/start/candidate.js';
+import { clusterPlanSchema } from '../cluster/start/cluster-plan.js';
+import type { Recovery } from '../cluster/start/recovery.js';
+import type { Watches } from '../cluster/watch/index.js';
+import { missedRoutersSchema } from '../fleet/missed-routers.js';
+import type { RouterService } from '../fleet/routers/index.js';
 import type { History } from '../history/index.js';
-import type { OperationService } from '../operations/index.js';
-import type { RestoreFiles } from '../operations/restore-files.js';
-import type { RouterService } from '../routers/index.js';
-import { type Bootstrapper, promiseAskSchema } from '../start/bootstrap-expect.js';
-import type { Candidate } from '../start/candidate.js';
-import { clusterPlanSchema } from '../start/cluster-plan.js';
-import type { Recovery } from '../start/recovery.js';
-import type { Watches } from '../watch/index.js';
-import { missedRoutersSchema } from '../watch/missed-routers.js';
 
 /** The parts of a controller that answer other controllers. */
 export interface PeerDeps {

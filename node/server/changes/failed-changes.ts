@@ -16,8 +16,8 @@ import type { UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes
 import { requireMeta } from '../../member/callers/requests.js';
 import { contentAfter } from '../../model/entity-history.js';
 import { commandIdOf, contentBefore, type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
+import type { Progress } from '../fleet/routers/index.js';
 import type { PastRejection } from '../history/past-rejections.js';
-import type { Progress } from '../routers/index.js';
 import { changesBack, changesOf } from './past-changes.js';
 
 type Change = Pick<UndoStep, 'before' | 'after'>;

@@ -16,7 +16,7 @@ import {
 } from '../../../messaging/wire/schemas/rollout.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollouts } from '../../model/index.js';
-import { type Progress, serviceLimits } from '../routers/index.js';
+import { type Progress, serviceLimits } from '../fleet/routers/index.js';
 import { changesBack, changesOf, firstOf } from './past-changes.js';
 
 /** The last change of an entity, and whether its command made other changes. */

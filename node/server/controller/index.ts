@@ -14,15 +14,9 @@ import type { Member } from '../../member/member.js';
 import type { InitialState } from '../../storage/index.js';
 import { dropDamagedTail } from '../../storage/log/data-loss.js';
 import { answerPeer } from '../api/peers.js';
-import { type Context, type ControllerOptions, createContext } from '../context/index.js';
-import type { ConnectionName } from '../context/nats-outage.js';
-import type { ControllerState } from '../context/state.js';
-import { settledSuccessor } from '../leader/settled-successor.js';
-import { SenderLimits } from '../limits/senders.js';
-import type { ControllerFacts } from '../observe/index.js';
-import type { StatusPublisher } from '../publish/status.js';
-import type { LocalReplica } from '../replica/local-replica.js';
-import type { ClusterPlan } from '../start/cluster-plan.js';
+import { settledSuccessor } from '../cluster/leader/settled-successor.js';
+import type { LocalReplica } from '../cluster/replica/local-replica.js';
+import type { ClusterPlan } from '../cluster/start/cluster-plan.js';
 import {
   beginCluster,
   beginOnSnapshot,
@@ -30,9 +24,15 @@ import {
   bootstrap,
   listenIfAlone,
   refuseToBeTwin,
-} from '../start/initialize.js';
-import type { StartMode } from '../start/start-mode.js';
-import type { Watches } from '../watch/index.js';
+} from '../cluster/start/initialize.js';
+import type { StartMode } from '../cluster/start/start-mode.js';
+import type { Watches } from '../cluster/watch/index.js';
+import { type Context, type ControllerOptions, createContext } from '../context/index.js';
+import type { ConnectionName } from '../context/nats-outage.js';
+import type { ControllerState } from '../context/state.js';
+import { SenderLimits } from '../limits/senders.js';
+import type { ControllerFacts } from '../observe/index.js';
+import type { StatusPublisher } from '../publish/status.js';
 import type { Services } from './services.js';
 import { createDeps, type Deps } from './wiring.js';
 

@@ -5,9 +5,9 @@ import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { descendsFrom, endOf } from '../../model/history.js';
 import { storedOperations } from '../../model/operations.js';
+import { scheduledCheck } from '../cluster/start/initialize-from-snapshot.js';
 import type { Context } from '../context/index.js';
-import type { KeyRegister } from '../enrolment/register.js';
-import { scheduledCheck } from '../start/initialize-from-snapshot.js';
+import type { KeyRegister } from '../fleet/enrolment/register.js';
 
 export class Leftovers {
   readonly #context: Context;

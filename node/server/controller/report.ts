@@ -7,13 +7,13 @@ import { lostRoutesOf } from '../../../messaging/rules/health/word/route-reasons
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { requestsMax } from '../api/index.js';
-import type { ScheduledBackups } from '../backups/schedule.js';
+import type { ScheduledBackups } from '../cluster/backups/schedule.js';
 import type { Context } from '../context/index.js';
-import type { ServerAudit } from '../enrolment/server-audit.js';
+import type { ServerAudit } from '../fleet/enrolment/server-audit.js';
+import type { StagedRollouts } from '../fleet/rollouts/staged-rollouts.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { natsStatusOf } from '../publish/nats-status.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
-import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { Leftovers } from './leftovers.js';
 import type { ServiceDeps, Services } from './services.js';
 

@@ -6,8 +6,8 @@ import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { validate } from '../../../messaging/wire/errors.js';
 import type { HistoryStore } from '../../storage/index.js';
+import type { StatusBoard } from '../cluster/watch/status-board.js';
 import type { Context } from '../context/index.js';
-import type { StatusBoard } from '../watch/status-board.js';
 
 export interface HistorySyncDeps {
   readonly board: Pick<StatusBoard, 'othersOf'>;

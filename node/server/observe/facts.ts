@@ -7,7 +7,7 @@ import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import type { Histogram } from '../../member/histogram.js';
 import type { ReplicaQueues } from '../../member/replica.js';
 import type { RaftStatus } from '../../raft/index.js';
-import type { RouterServiceCounters, RouterStates } from '../routers/index.js';
+import type { RouterServiceCounters, RouterStates } from '../fleet/routers/index.js';
 
 /** Length and limit of a queue. */
 export interface Queue {

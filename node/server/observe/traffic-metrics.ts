@@ -1,6 +1,6 @@
 /** Metrics of the NATS servers, messages, queues, routers and events. */
 import type { NatsServerStatus } from '../../../messaging/wire/schemas/hosts.js';
-import type { RouterServiceCounters } from '../routers/index.js';
+import type { RouterServiceCounters } from '../fleet/routers/index.js';
 import type { ControllerFacts, Queue } from './facts.js';
 import { byLabel, counted, counter, gauge, type MetricTable, mapped, of, one, type Sample } from './metric.js';
 

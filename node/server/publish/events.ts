@@ -20,8 +20,8 @@ import type { Subjects } from '../../../messaging/wire/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import type { HistoryLookup } from '../../model/history.js';
 import type { ChangeRow } from '../../model/store.js';
+import type { RouterServiceEvent } from '../fleet/routers/index.js';
 import type { Log } from '../log/index.js';
-import type { RouterServiceEvent } from '../routers/index.js';
 
 type CommonField = 'v' | 'event_src_id' | 'timestamp' | 'event_id' | 'timeline';
 type MadeHere = CommonField | 'namespace';

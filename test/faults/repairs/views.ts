@@ -8,7 +8,7 @@ import { supportedVersions } from '../../../messaging/wire/protocol.js';
 import type { Operation, WorkflowParameters } from '../../../messaging/wire/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { lostFilesRemedy } from '../../../node/server/watch/data-directory.js';
+import { lostFilesRemedy } from '../../../node/server/cluster/watch/data-directory.js';
 import type { Facts, Probe } from '../../../node/workflows/index.js';
 import { healthy, join } from '../../core/workflows/check-cases.js';
 import { healthyProbe } from '../../core/workflows/world.js';

@@ -18,8 +18,8 @@ import type { PeerVerb, Transport } from '../../../node/member/transport/index.j
 import { otherLogOf } from '../../../node/member/transport/other-log.js';
 import { unknownLogEnd } from '../../../node/raft/data-loss.js';
 import type { Message, NodeId, Role, Term } from '../../../node/raft/types.js';
-import type { OperationService } from '../../../node/server/operations/index.js';
-import { DataLossWatch } from '../../../node/server/watch/data-loss.js';
+import type { OperationService } from '../../../node/server/cluster/operations/index.js';
+import { DataLossWatch } from '../../../node/server/cluster/watch/data-loss.js';
 import { dropDamagedTail, markCopyAsRecovering } from '../../../node/storage/log/data-loss.js';
 import type { BackgroundSync, Identity, Storage } from '../../../node/storage/types.js';
 import { fakeContext } from '../../support/context.js';

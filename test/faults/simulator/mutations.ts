@@ -671,7 +671,7 @@ export const mutations: readonly Mutation[] = [
   // ---------------------------------------------------------------------------------------- operations and recoveries
   {
     name: 'operation not gone on with by the next leader',
-    file: 'node/server/operations/index.js',
+    file: 'node/server/cluster/operations/index.js',
     find: 'if (!leading)',
     replace: 'if (true)',
     why: 'What an operation began stays half done when its leader is lost.',
@@ -704,7 +704,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'left behind, and recorded as only removed',
-    file: 'node/server/watch/data-loss.js',
+    file: 'node/server/cluster/watch/data-loss.js',
     find: 'markRemoved({ by, index, leftBehindBy })',
     replace: 'markRemoved({ by, index })',
     why: 'A member that a recovery left behind, and that starts again, helps the others of its log to elect.',
@@ -712,7 +712,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'left behind by an older log',
-    file: 'node/server/watch/timelines.js',
+    file: 'node/server/cluster/watch/timelines.js',
     find: "case 'older':",
     replace: "case 'older': this.#context.signals.emit('leftBehind', from, theirs); return; case 'oldest':",
     why: 'Whoever has gone on alone gives up when somebody from before comes back.',

@@ -1,6 +1,6 @@
 /**
  * Starts operations as an operator does, while faults happen. The service that runs them on the leader, its engine and
- * the workflows are production code (`node/server/operations/index.ts`, `node/workflows`). Their NATS messages are
+ * the workflows are production code (`node/server/cluster/operations/index.ts`, `node/workflows`). Their NATS messages are
  * dropped.
  */
 
@@ -10,8 +10,8 @@ import type { Member } from '../../../node/member/member.js';
 import type { SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import { isUnderWay, type ModelStore } from '../../../node/model/index.js';
 import { membersOf, type Term } from '../../../node/raft/index.js';
-import { OperationService } from '../../../node/server/operations/index.js';
-import type { OperationDeps } from '../../../node/server/operations/sources.js';
+import { OperationService } from '../../../node/server/cluster/operations/index.js';
+import type { OperationDeps } from '../../../node/server/cluster/operations/sources.js';
 import type { Given } from '../../support/context.js';
 import type { Office } from './office.js';
 import type { Action } from './plan.js';

@@ -1,6 +1,6 @@
 /**
  * Simulates a loss of quorum that appears permanent. A majority of the voters is down, and an operator recovers a
- * survivor with the production code, either online (`node/server/start/recovery.ts`) or on its data directory. The lost
+ * survivor with the production code, either online (`node/server/cluster/start/recovery.ts`) or on its data directory. The lost
  * voters may still return, alone or as a majority that elects a leader, and may at first be cut off from the new log.
  */
 

@@ -88,7 +88,7 @@ const refused: readonly (readonly [file: string, source: string])[] = [
   ['node/member/member.ts', "import { serve } from '../server/index.js';"],
   ['node/workflows/join.ts', "import '../server/index.js';"],
   ['node/server/api/index.ts', "import { App } from '../../../console/tui/screens/app.js';"],
-  ['node/server/operations/index.ts', "import type { ApiServer } from '../api/index.js';"],
+  ['node/server/cluster/operations/index.ts', "import type { ApiServer } from '../api/index.js';"],
   ['node/server/config.ts', "import type { History } from './history/index.js';"],
   ['node/server/run.ts', "import { startCluster } from '../../test/support/cluster.js';"],
   ['console/tui/screens/app.tsx', "import { startNode } from '../../../node/main.js';"],

@@ -40,8 +40,9 @@ const belowRouter = [...messagingRooms.slice(0, messagingRooms.indexOf('messagin
 
 /** The folders of `node/server`, from the lowest layer up. Each may import those before it. */
 const serverRooms = [
-  ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'backups'],
-  ...['operations', 'leader', 'start', 'enrolment', 'changes', 'rollouts', 'api', 'observe', 'controller', 'run'],
+  ...['log', 'limits', 'config', 'fleet/routers', 'publish', 'context', 'cluster/watch', 'cluster/replica', 'history'],
+  ...['cluster/backups', 'cluster/operations', 'cluster/leader', 'cluster/start', 'fleet/enrolment', 'changes'],
+  ...['fleet/missed-routers', 'fleet/divergence', 'fleet/rollouts', 'api', 'observe', 'controller', 'run'],
 ].map((room) => `node/server/${room}`);
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 

@@ -29,12 +29,12 @@ import { defaultLimits } from '../../../node/raft/index.js';
 import * as api from '../../../node/server/api/index.js';
 import { perTurnMsMax } from '../../../node/server/api/replies.js';
 import { configBytesInFlightMax } from '../../../node/server/changes/entity-writes.js';
+import { statusBytesMax, statusesPerSecondMax } from '../../../node/server/cluster/watch/status-board.js';
 import { peerLimits } from '../../../node/server/controller/index.js';
+import { serviceLimits } from '../../../node/server/fleet/routers/limits.js';
 import * as history from '../../../node/server/history/index.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
 import { connectionsMax } from '../../../node/server/observe/http.js';
-import { serviceLimits } from '../../../node/server/routers/limits.js';
-import { statusBytesMax, statusesPerSecondMax } from '../../../node/server/watch/status-board.js';
 import { votersSensibleMax } from '../../../node/workflows/checks/cluster.js';
 
 const count = (value: number): string => value.toLocaleString('en-US');

@@ -12,7 +12,7 @@ import { moveConnection } from '../../../messaging/nats/dial/move.js';
 import { probeServer, readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { mayBeBalancer, searchServers } from '../../../messaging/nats/search/trials.js';
 import type { Context } from '../../../node/server/context/index.js';
-import { serverTrials } from '../../../node/server/enrolment/server-trials.js';
+import { serverTrials } from '../../../node/server/fleet/enrolment/server-trials.js';
 import { startNatsServer } from '../../support/nats.js';
 import { reservePort } from '../../support/ports.js';
 import { testSeed } from '../../support/seed.js';

@@ -11,15 +11,20 @@ import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { exposedTo, failuresWith } from '../../../messaging/rules/rollout-policy/failed-changes.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import type { FailedChange, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import { isIllWithoutChange, newIllnessOf, programsOf, worstOf } from '../../../node/server/rollouts/program-state.js';
+import {
+  isIllWithoutChange,
+  newIllnessOf,
+  programsOf,
+  worstOf,
+} from '../../../node/server/fleet/rollouts/program-state.js';
 import {
   conditionsIn,
   conditionsWith,
   type RouterReport,
   stateOf,
-} from '../../../node/server/rollouts/router-state.js';
-import { decideStage } from '../../../node/server/rollouts/stage-decision.js';
-import { type StageDecision, wholeChange } from '../../../node/server/rollouts/stage-state.js';
+} from '../../../node/server/fleet/rollouts/router-state.js';
+import { decideStage } from '../../../node/server/fleet/rollouts/stage-decision.js';
+import { type StageDecision, wholeChange } from '../../../node/server/fleet/rollouts/stage-state.js';
 import { firstStage, written } from '../../support/reports.js';
 import { able, changeOf, config, reporting, router } from './plan-fixtures.js';
 

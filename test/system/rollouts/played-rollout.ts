@@ -4,20 +4,20 @@ import { programOf } from '../../../messaging/rules/rollout/programs.js';
 import { idsOf } from '../../../messaging/rules/rollout-policy/admission.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/wire/schemas/stages.js';
-import type { RouterVerdict } from '../../../node/server/rollouts/command-changes.js';
-import { mayHaveHarmed, type Neighbour, withoutForeignHarm } from '../../../node/server/rollouts/foreign-harm.js';
-import { nextStep } from '../../../node/server/rollouts/next-step.js';
+import type { RouterVerdict } from '../../../node/server/fleet/rollouts/command-changes.js';
+import { mayHaveHarmed, type Neighbour, withoutForeignHarm } from '../../../node/server/fleet/rollouts/foreign-harm.js';
+import { nextStep } from '../../../node/server/fleet/rollouts/next-step.js';
 import {
   earlyWith,
   type Participants,
   participantsOf,
   type Stage,
   withCanaries,
-} from '../../../node/server/rollouts/participants.js';
-import { conditionsWith } from '../../../node/server/rollouts/router-state.js';
-import { judgeStage } from '../../../node/server/rollouts/stage-judge.js';
-import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
-import type { Progress } from '../../../node/server/routers/index.js';
+} from '../../../node/server/fleet/rollouts/participants.js';
+import { conditionsWith } from '../../../node/server/fleet/rollouts/router-state.js';
+import { judgeStage } from '../../../node/server/fleet/rollouts/stage-judge.js';
+import { StageWatch } from '../../../node/server/fleet/rollouts/stage-watch.js';
+import type { Progress } from '../../../node/server/fleet/routers/index.js';
 import { firstStage, written } from '../../support/reports.js';
 
 export const bakeMs = 60_000;

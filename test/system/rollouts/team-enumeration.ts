@@ -9,7 +9,7 @@ import { healthOfRules } from '../../../messaging/clients/router/config/rule-hea
 import { readReport } from '../../../messaging/rules/rollout/programs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { nextChances } from '../../../messaging/wire/kinds/window.js';
-import type { Progress } from '../../../node/server/routers/index.js';
+import type { Progress } from '../../../node/server/fleet/routers/index.js';
 import { written } from '../../support/reports.js';
 import { sampleOf } from '../../support/sample.js';
 import { able, changeOf, entity, reporting } from './plan-fixtures.js';

@@ -7,7 +7,7 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 import type { Applied } from '../../../messaging/wire/schemas/rollout.js';
 import { type Heartbeat, heartbeatSchema } from '../../../messaging/wire/schemas/router.js';
 import { keepaliveAddressee, subjectsOf } from '../../../messaging/wire/subjects.js';
-import { Keepalives } from '../../../node/server/routers/presence/keepalives.js';
+import { Keepalives } from '../../../node/server/fleet/routers/presence/keepalives.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeClusterOptions } from '../router/support/fake-cluster.js';
 import { ManualClock } from '../router/support/manual-clock.js';

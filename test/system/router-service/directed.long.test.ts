@@ -6,7 +6,7 @@ import { formatCreds } from '../../../messaging/nats/credentials/creds.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
 import { signScopedUser } from '../../../messaging/rules/registers/user-jwt.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { serviceLimits } from '../../../node/server/routers/limits.js';
+import { serviceLimits } from '../../../node/server/fleet/routers/limits.js';
 import { bySpecification, differenceOf } from '../../support/parts.js';
 import { seededRandom } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

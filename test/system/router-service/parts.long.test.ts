@@ -7,8 +7,8 @@ import { partAfter, partOf } from '../../../messaging/clients/router/sync/part.j
 import type { Entity } from '../../../messaging/index.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import { syncReplySchema } from '../../../messaging/wire/schemas/router.js';
-import { layersOf } from '../../../node/server/routers/sync/layers.js';
-import { SharedModel, type Wanted } from '../../../node/server/routers/sync/shared-model.js';
+import { layersOf } from '../../../node/server/fleet/routers/sync/layers.js';
+import { SharedModel, type Wanted } from '../../../node/server/fleet/routers/sync/shared-model.js';
 import { bySpecification } from '../../support/parts.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';

@@ -30,9 +30,9 @@ import { RunningSum } from '../../../messaging/wire/model/entity-sum.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/wire/position.js';
 import type { ModelChange } from '../../../messaging/wire/schemas/model.js';
 import { type SyncRequest, syncReplySchema } from '../../../messaging/wire/schemas/router.js';
-import { SharedChanges } from '../../../node/server/routers/sync/shared-changes.js';
-import { SharedDifference } from '../../../node/server/routers/sync/shared-difference.js';
-import { SharedModel } from '../../../node/server/routers/sync/shared-model.js';
+import { SharedChanges } from '../../../node/server/fleet/routers/sync/shared-changes.js';
+import { SharedDifference } from '../../../node/server/fleet/routers/sync/shared-difference.js';
+import { SharedModel } from '../../../node/server/fleet/routers/sync/shared-model.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 

@@ -11,7 +11,7 @@ import { endpointFileName, readEndpointFile } from '../../../messaging/clients/r
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type EndpointList, syncReplySchema } from '../../../messaging/wire/schemas/router.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
-import { serviceLimits } from '../../../node/server/routers/limits.js';
+import { serviceLimits } from '../../../node/server/fleet/routers/limits.js';
 import { startNatsServer } from '../../support/nats.js';
 import { seededRandom } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

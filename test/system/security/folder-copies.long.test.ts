@@ -8,7 +8,7 @@ import { firstPlan, withHost } from '../../../console/deploy/plan/plan.js';
 import { adoptPlan, ensureKey, writeBundle } from '../../../console/deploy/plan/write-bundles.js';
 import { readGreeting } from '../../../messaging/nats/probes/server-probe.js';
 import { dayMs } from '../../../messaging/util/time-units.js';
-import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
+import { openWhenAccepted } from '../../../node/server/cluster/start/refused-key.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';

@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import ava from 'ava';
-import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
+import { openWhenAccepted } from '../../../node/server/cluster/start/refused-key.js';
 import { startFromFolder } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

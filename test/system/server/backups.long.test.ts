@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import ava from 'ava';
 import { QuorateError } from '../../../messaging/wire/errors.js';
-import { ScheduledBackups } from '../../../node/server/backups/schedule.js';
+import { ScheduledBackups } from '../../../node/server/cluster/backups/schedule.js';
 import type { Context } from '../../../node/server/context/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { BackupFolder, type DirectoryStorage, openStorage, transferFolderName } from '../../../node/storage/index.js';

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
+import { BootstrapLock } from '../../../node/server/cluster/start/bootstrap-lock.js';
 import type { Context } from '../../../node/server/context/index.js';
-import { BootstrapLock } from '../../../node/server/start/bootstrap-lock.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { clockAt, fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';

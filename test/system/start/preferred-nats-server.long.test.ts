@@ -1,7 +1,7 @@
 /** A controller's connections return to its own NATS server, one at a time, when that server is back. */
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { returnHome, serversOfPod } from '../../../node/server/start/preferred-nats-server.js';
+import { returnHome, serversOfPod } from '../../../node/server/cluster/start/preferred-nats-server.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 

@@ -6,7 +6,7 @@ import { addIdentity } from '../../../console/auth/operator/index.js';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectPatternsOf } from '../../../messaging/wire/subjects.js';
-import { downloadsMax } from '../../../node/server/backups/downloads.js';
+import { downloadsMax } from '../../../node/server/cluster/backups/downloads.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
 import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

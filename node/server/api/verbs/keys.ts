@@ -2,12 +2,12 @@
 
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { inWords } from '../../../workflows/index.js';
+import type { LocalReplica } from '../../cluster/replica/local-replica.js';
 import type { Context } from '../../context/index.js';
-import { ControllerKey } from '../../enrolment/controller-key.js';
-import type { KeyRegister } from '../../enrolment/register.js';
-import type { ServerAudit } from '../../enrolment/server-audit.js';
-import { serverTrials } from '../../enrolment/server-trials.js';
-import type { LocalReplica } from '../../replica/local-replica.js';
+import { ControllerKey } from '../../fleet/enrolment/controller-key.js';
+import type { KeyRegister } from '../../fleet/enrolment/register.js';
+import type { ServerAudit } from '../../fleet/enrolment/server-audit.js';
+import { serverTrials } from '../../fleet/enrolment/server-trials.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 

@@ -4,11 +4,11 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Replica } from '../../../member/replica.js';
 import type { ModelMeta } from '../../../model/index.js';
+import type { OperationService } from '../../cluster/operations/index.js';
+import type { LocalReplica } from '../../cluster/replica/local-replica.js';
+import type { Watches } from '../../cluster/watch/index.js';
 import type { Context } from '../../context/index.js';
-import type { OperationService } from '../../operations/index.js';
-import type { LocalReplica } from '../../replica/local-replica.js';
-import type { RouterService } from '../../routers/index.js';
-import type { Watches } from '../../watch/index.js';
+import type { RouterService } from '../../fleet/routers/index.js';
 
 export interface ServingDeps {
   readonly replica: Pick<LocalReplica, 'current'>;

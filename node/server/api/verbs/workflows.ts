@@ -6,10 +6,10 @@ import { storedOperations } from '../../../model/operations.js';
 import { membersOf } from '../../../raft/index.js';
 import { inWords } from '../../../workflows/index.js';
 import type { Idempotency } from '../../changes/idempotency.js';
+import type { RestoreFiles } from '../../cluster/operations/restore-files.js';
+import type { Bootstrapper } from '../../cluster/start/bootstrap-expect.js';
+import type { Recovery } from '../../cluster/start/recovery.js';
 import type { Context } from '../../context/index.js';
-import type { RestoreFiles } from '../../operations/restore-files.js';
-import type { Bootstrapper } from '../../start/bootstrap-expect.js';
-import type { Recovery } from '../../start/recovery.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 

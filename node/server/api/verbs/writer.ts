@@ -16,8 +16,8 @@ import {
 import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
 import { ReferenceGuard } from '../../changes/reference-guard.js';
 import type { Context } from '../../context/index.js';
-import type { KeyRegister } from '../../enrolment/register.js';
-import { PolicyGuard } from '../../rollouts/policy-guard.js';
+import type { KeyRegister } from '../../fleet/enrolment/register.js';
+import { PolicyGuard } from '../../fleet/rollouts/policy-guard.js';
 import { DeployGuard } from '../deploy-guard.js';
 import type { Serving } from './serving.js';
 

@@ -5,13 +5,13 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { type QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
+import { decideStartMode } from '../../../../node/server/cluster/start/start-mode.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import type { ControllerOptions } from '../../../../node/server/context/index.js';
 import { connectionNames } from '../../../../node/server/context/nats-outage.js';
 import { Controller } from '../../../../node/server/controller/index.js';
 import { Log } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
-import { decideStartMode } from '../../../../node/server/start/start-mode.js';
 import { writeMarkNames } from '../../../../node/storage/directory/write-mark.js';
 import {
   type BackupFolder,

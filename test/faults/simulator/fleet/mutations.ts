@@ -4,21 +4,21 @@ import type { Mutation } from '../mutations.js';
 const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'founding plan taken without a promise',
-    file: 'node/server/start/bootstrap-expect.js',
+    file: 'node/server/cluster/start/bootstrap-expect.js',
     find: 'storage.raft.notes().promisedPlan === plan.clusterId && ',
     replace: '',
     why: 'An emptied member and a late founder elect a leader that lacks all writes.',
   },
   {
     name: 'a cluster that was heard is forgotten',
-    file: 'node/server/start/earlier-cluster.js',
+    file: 'node/server/cluster/start/earlier-cluster.js',
     find: 'if (clusterId === null || node === this.#context.nodeId)',
     replace: 'if (true)',
     why: 'Spare machines form a second cluster while the first one restarts.',
   },
   {
     name: 'routers and backups are no sign of a cluster',
-    file: 'node/server/start/earlier-cluster.js',
+    file: 'node/server/cluster/start/earlier-cluster.js',
     find: 'if (this.sign === undefined && !this.#isOverruled)',
     replace: "if (this.sign === undefined && sign.includes('belonged'))",
     why: 'Controllers whose volumes are not mounted form an empty cluster.',
@@ -32,7 +32,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a restore forgets the predecessors of its file',
-    file: 'node/server/start/initialize-from-snapshot.js',
+    file: 'node/server/cluster/start/initialize-from-snapshot.js',
     find: 'file.predecessors',
     replace: 'undefined',
     why: 'A router that was offline across two restores is stranded.',
@@ -67,7 +67,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'routers that do not follow are not reported',
-    file: 'node/server/leader/diverged-routers.js',
+    file: 'node/server/fleet/divergence/diverged-routers.js',
     find: 'if (first === undefined)',
     replace: 'if (true)',
     why: 'Routers get no changes, and the status does not say so.',
@@ -88,7 +88,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'retention counts backups of other clusters',
-    file: 'node/server/backups/retention.js',
+    file: 'node/server/cluster/backups/retention.js',
     find: 'manifest.meta.clusterId === clusterId',
     replace: 'true',
     why: 'An empty cluster rotates away the backups of the lost one.',
@@ -144,7 +144,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a router that differs is not reloaded',
-    file: 'node/server/leader/diverged-routers.js',
+    file: 'node/server/fleet/divergence/diverged-routers.js',
     find: 'this.#deps.routers()?.reload(id, lost);',
     replace: '',
     why: 'A router keeps wrong entities until the next timeline.',
@@ -158,7 +158,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a follower with other committed entries is not reported',
-    file: 'node/server/leader/model-comparison.js',
+    file: 'node/server/cluster/leader/model-comparison.js',
     find: 'if (this.#isAlarmed || !this.#members().includes(node))',
     replace: 'if (true)',
     why: 'No alarm says that one member holds the only copy of acknowledged writes.',
@@ -193,7 +193,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'retention orders backups by the clock',
-    file: 'node/server/backups/retention.js',
+    file: 'node/server/cluster/backups/retention.js',
     find: '(one.sequence ?? 0) - (other.sequence ?? 0)',
     replace: 'one.createdAt - other.createdAt',
     why: 'A backup from a clock that was ahead is kept for ever, in the place of newer ones.',
@@ -207,14 +207,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a removed id is joined again automatically',
-    file: 'node/server/leader/late-joins.js',
+    file: 'node/server/cluster/leader/late-joins.js',
     find: ' || removed.includes(node)',
     replace: '',
     why: 'A machine that an operator has removed returns by itself.',
   },
   {
     name: 'an old directory runs beside its successor',
-    file: 'node/server/watch/index.js',
+    file: 'node/server/cluster/watch/index.js',
     find: "own.state === 'removed' && isOfEarlierDirectory(own, status)",
     replace: 'false',
     why: 'A removed directory answers the requests for the member that has its id now.',
@@ -235,14 +235,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a rollout stages its data for the next stage too',
-    file: 'node/server/rollouts/stage-writes.js',
+    file: 'node/server/fleet/rollouts/stage-writes.js',
     find: '.slice(0, this.#rollout.stage)',
     replace: '.slice(0, this.#rollout.stage + 1)',
     why: 'Routers get the change before the routers of the previous stage have confirmed it.',
   },
   {
     name: 'a completed rollout keeps its staged data',
-    file: 'node/server/rollouts/stage-writes.js',
+    file: 'node/server/fleet/rollouts/stage-writes.js',
     find: ', next: null }',
     replace: ' }',
     why: 'The routers of the early stages ignore every later change of the config.',
@@ -256,7 +256,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a rollout does not wait for the bake time',
-    file: 'node/server/rollouts/stage-judge.js',
+    file: 'node/server/fleet/rollouts/stage-judge.js',
     find: 'leftMs === 0 && ',
     replace: '',
     why: 'A change that does harm after a moment reaches the next stage.',

@@ -86,7 +86,7 @@ export const scripts: readonly Script[] = [
     check: 'needless election',
     bug: {
       name: 'a controller blames the others for its own loss of NATS',
-      file: 'node/server/replica/local-replica.js',
+      file: 'node/server/cluster/replica/local-replica.js',
       find: '() => this.#context.outage.facts',
       replace: 'undefined',
       why: 'A new leader compares all members and routers while the fleet is still returning.',
@@ -98,7 +98,7 @@ export const scripts: readonly Script[] = [
     check: 'status silent',
     bug: {
       name: 'only committed entries are compared',
-      file: 'node/server/leader/diverged-log.js',
+      file: 'node/server/cluster/leader/diverged-log.js',
       find: 'raft.commit > leader.stable',
       replace: 'raft.commit > leader.commit',
       why: 'Writes stall, and no alarm says that one member holds other data.',
@@ -110,7 +110,7 @@ export const scripts: readonly Script[] = [
     check: 'alarm without a loss',
     bug: {
       name: 'marks are judged without a read barrier',
-      file: 'node/server/leader/lost-history.js',
+      file: 'node/server/fleet/divergence/lost-history.js',
       find: 'await readBarrier(replica);',
       replace: ';',
       why: 'A slow disk looks like a lost history.',
@@ -122,7 +122,7 @@ export const scripts: readonly Script[] = [
     check: 'alarm without a loss',
     bug: {
       name: 'a report outlives its incarnation',
-      file: 'node/server/routers/presence/presence.js',
+      file: 'node/server/fleet/routers/presence/presence.js',
       find: 'if (isRestarted || isSetAside)',
       replace: 'if (isSetAside)',
       why: 'The hash of a whole model is compared with the part of a later process.',
@@ -146,7 +146,7 @@ export const scripts: readonly Script[] = [
     check: 'last copy discarded',
     bug: {
       name: 'a sync request is answered whatever its mark',
-      file: 'node/server/routers/verification/mark-check.js',
+      file: 'node/server/fleet/routers/verification/mark-check.js',
       find: '|| model.judge(history)',
       replace: '|| true || model.judge(history)',
       why: 'A router follows the new timeline as if nothing was lost.',
@@ -206,7 +206,7 @@ export const scripts: readonly Script[] = [
     check: 'command fails',
     bug: {
       name: 'a lost race for the record is a refused write',
-      file: 'node/server/rollouts/rollout-store.js',
+      file: 'node/server/fleet/rollouts/rollout-store.js',
       find: "plan === null && refusal.code === 'version-mismatch'",
       replace: 'false',
       why: 'The command takes the refusal of a repeated step for a fault of the change.',

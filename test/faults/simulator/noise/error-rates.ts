@@ -3,8 +3,8 @@
 import { planWithinPolicy } from '../../../../console/change/rollout/plan/policy.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
-import { type Watched, watchedAtStart } from '../../../../node/server/rollouts/cut-off.js';
-import { RollCall } from '../../../../node/server/rollouts/roll-call.js';
+import { type Watched, watchedAtStart } from '../../../../node/server/fleet/rollouts/cut-off.js';
+import { RollCall } from '../../../../node/server/fleet/rollouts/roll-call.js';
 import { seededRandom } from '../../../support/random.js';
 import { steppingClock } from '../../../support/reports.js';
 import { able, changeOf, config, entity, reporting, router } from '../../../system/rollouts/plan-fixtures.js';

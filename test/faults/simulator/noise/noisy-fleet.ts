@@ -3,7 +3,7 @@
 import { healthOfRules } from '../../../../messaging/clients/router/config/rule-health.js';
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import type { Applied } from '../../../../messaging/wire/schemas/rollout.js';
-import type { Progress } from '../../../../node/server/routers/index.js';
+import type { Progress } from '../../../../node/server/fleet/routers/index.js';
 import type { Random } from '../../../support/random.js';
 import { written } from '../../../support/reports.js';
 import type { PlayedFleet } from '../../../system/rollouts/played-rollout.js';

@@ -11,7 +11,11 @@ import { protocolVersion, supportedVersions, type VersionRange } from '../../../
 import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
 import { type Entity, entityTypeOfKind, type ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
-import { makeEndpointList, RouterService, type RouterServiceEvent } from '../../../../node/server/routers/index.js';
+import {
+  makeEndpointList,
+  RouterService,
+  type RouterServiceEvent,
+} from '../../../../node/server/fleet/routers/index.js';
 import { type NatsServer, startNatsServer } from '../../../support/nats.js';
 import { keepPaceWith } from './running-time.js';
 import { ModelSource, Replica } from './source.js';

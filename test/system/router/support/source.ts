@@ -5,8 +5,8 @@ import type { Content } from '../../../../messaging/wire/schemas/changes.js';
 import type { ModelChange } from '../../../../messaging/wire/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/wire/schemas/router.js';
 import type { TransitionRecord } from '../../../../node/model/store.js';
-import type { RouterModelReader } from '../../../../node/server/routers/index.js';
-import type { ReversibleChange } from '../../../../node/server/routers/model-reader.js';
+import type { RouterModelReader } from '../../../../node/server/fleet/routers/index.js';
+import type { ReversibleChange } from '../../../../node/server/fleet/routers/model-reader.js';
 
 type Step =
   | { readonly step: 'change'; readonly change: ModelChange }

@@ -6,8 +6,12 @@ import { withLevel } from '../../../../console/auth/operator/revocations.js';
 import { firstPlan, withHost, withoutHost } from '../../../../console/deploy/plan/plan.js';
 import { changedHosts } from '../../../../messaging/rules/registers/host-register.js';
 import { dayMs } from '../../../../messaging/util/time-units.js';
-import { type AuditResult, type AuditTarget, ServerAudit } from '../../../../node/server/enrolment/server-audit.js';
-import { StandingProbes } from '../../../../node/server/watch/standing-probes.js';
+import { StandingProbes } from '../../../../node/server/cluster/watch/standing-probes.js';
+import {
+  type AuditResult,
+  type AuditTarget,
+  ServerAudit,
+} from '../../../../node/server/fleet/enrolment/server-audit.js';
 
 test('an old plan learns of added and removed hosts, and brings none back', (t) => {
   const old = firstPlan(['a', 'b']);

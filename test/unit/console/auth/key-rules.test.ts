@@ -25,7 +25,7 @@ import {
   tokenTag,
 } from '../../../../messaging/rules/registers/revocation.js';
 import { signScopedUser } from '../../../../messaging/rules/registers/user-jwt.js';
-import { decideKey, replacedKeysMax } from '../../../../node/server/enrolment/decide.js';
+import { decideKey, replacedKeysMax } from '../../../../node/server/fleet/enrolment/decide.js';
 
 const keyOf = (letter: string): string => `U${letter.repeat(55)}`;
 const [tokenKey, k1, k2, k3] = [keyOf('T'), keyOf('X'), keyOf('Y'), keyOf('Z')];

@@ -15,7 +15,7 @@ import { stateFinding } from '../../../../console/deploy/remote/host-state.js';
 import { unseenFindings } from '../../../../console/operations/founders.js';
 import { movedEntry } from '../../../../messaging/rules/registers/host-register.js';
 import type { Finding } from '../../../../messaging/wire/schemas/operations.js';
-import { OldAddressWatch } from '../../../../node/server/watch/old-addresses.js';
+import { OldAddressWatch } from '../../../../node/server/cluster/watch/old-addresses.js';
 import { statusOf } from '../../../ui/console/fixtures.js';
 
 const outcomeOf = (findings: readonly Finding[]): string => findings[0]?.outcome ?? 'ok';

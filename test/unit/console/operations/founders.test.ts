@@ -3,7 +3,7 @@ import test from 'ava';
 import { chooseFounders } from '../../../../console/operations/founders.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
-import { namedFounders } from '../../../../node/server/start/bootstrap-expect.js';
+import { namedFounders } from '../../../../node/server/cluster/start/bootstrap-expect.js';
 import { nodeStatus } from '../../../core/workflows/world.js';
 
 function blank(node: string, bootstrapExpect: number | null): NodeStatus {

@@ -4,7 +4,7 @@ import { mayBeLost } from '../../../../console/presentation/recovery.js';
 import { viewOfRecovery } from '../../../../messaging/rules/operations/recovery.js';
 import type { Timeline } from '../../../../messaging/wire/position.js';
 import type { NodeState, NodeStatus } from '../../../../messaging/wire/schemas/status.js';
-import { missingView } from '../../../../node/server/routers/presence/router-views.js';
+import { missingView } from '../../../../node/server/fleet/routers/presence/router-views.js';
 import { nodeStatus } from '../../../core/workflows/world.js';
 
 interface Holding {

@@ -9,7 +9,7 @@ import type { VersionRange } from '../../../../messaging/wire/protocol.js';
 import type { Operation } from '../../../../messaging/wire/schemas/operations.js';
 import type { Member } from '../../../../messaging/wire/schemas/status.js';
 import { applyBatch, type Command, GateCache, modelHash, UnappliableEntry } from '../../../../node/model/index.js';
-import { gatesToRaise } from '../../../../node/server/leader/gate-keeper.js';
+import { gatesToRaise } from '../../../../node/server/cluster/leader/gate-keeper.js';
 import { begun, Model, normal } from '../../../core/model/support.js';
 import { MemoryModelStore } from '../../../support/memory-model-store.js';
 

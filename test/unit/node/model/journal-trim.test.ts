@@ -18,7 +18,7 @@ import {
 import { LargeChanges } from '../../../../node/model/large-changes.js';
 import { answerHistory } from '../../../../node/server/changes/history-answer.js';
 import { planUndo } from '../../../../node/server/changes/undo.js';
-import { readerOf } from '../../../../node/server/routers/model-reader.js';
+import { readerOf } from '../../../../node/server/fleet/routers/model-reader.js';
 import { SqliteModelStore } from '../../../../node/storage/model/model-store.js';
 import { inShort, Model, stamp } from '../../../core/model/support.js';
 import { once } from '../../../support/shared-setup.js';

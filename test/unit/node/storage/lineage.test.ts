@@ -1,6 +1,6 @@
 /** Which cluster has replaced which, and whose routers a successor takes over. */
 import test from 'ava';
-import { isInherited } from '../../../../node/server/leader/succession.js';
+import { isInherited } from '../../../../node/server/fleet/divergence/succession.js';
 import { type ClusterLineage, successorIn, supersedes } from '../../../../node/storage/lineage.js';
 
 function cluster(clusterId: string, epoch: number, ...succeeds: string[]): ClusterLineage {

@@ -27,7 +27,7 @@ import { recordRenewed, renewedHosts } from '../../../../../console/deploy/rolli
 import { type Members, recoveryProblem } from '../../../../../console/deploy/rolling/restart.js';
 import { withRenewalIn } from '../../../../../messaging/nats/credentials/authority-renewal.js';
 import { worseFindings } from '../../../../../messaging/rules/operations/confirmed-plan.js';
-import { gatesToRaise } from '../../../../../node/server/leader/gate-keeper.js';
+import { gatesToRaise } from '../../../../../node/server/cluster/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
 const dayMs = 86_400_000;

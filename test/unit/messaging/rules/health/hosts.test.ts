@@ -15,7 +15,7 @@ import { dayMs } from '../../../../../messaging/util/time-units.js';
 import { supportedVersions } from '../../../../../messaging/wire/protocol.js';
 import type { NatsServerStatus } from '../../../../../messaging/wire/schemas/hosts.js';
 import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
-import { discoveredKeptMs, NatsServerList, serversMax } from '../../../../../node/server/watch/nats-servers.js';
+import { discoveredKeptMs, NatsServerList, serversMax } from '../../../../../node/server/cluster/watch/nats-servers.js';
 import { blankStatus, progressOf, startAt, statusOf } from '../../../../ui/console/fixtures.js';
 
 const numbers = [1, 2, 3];

@@ -20,12 +20,12 @@ import {
 } from '../../../../../messaging/rules/health/judge/routes.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import type { NodeStatus } from '../../../../../messaging/wire/schemas/status.js';
-import { prioritiesOf } from '../../../../../node/server/leader/preference.js';
+import { prioritiesOf } from '../../../../../node/server/cluster/leader/preference.js';
+import { NatsServerList } from '../../../../../node/server/cluster/watch/nats-servers.js';
+import { PeerWatch } from '../../../../../node/server/cluster/watch/peers.js';
+import { Liveness } from '../../../../../node/server/fleet/routers/presence/liveness.js';
+import type { Seen } from '../../../../../node/server/fleet/routers/presence/router-record.js';
 import { natsStatusOf } from '../../../../../node/server/publish/nats-status.js';
-import { Liveness } from '../../../../../node/server/routers/presence/liveness.js';
-import type { Seen } from '../../../../../node/server/routers/presence/router-record.js';
-import { NatsServerList } from '../../../../../node/server/watch/nats-servers.js';
-import { PeerWatch } from '../../../../../node/server/watch/peers.js';
 import { testSeed } from '../../../../support/seed.js';
 import { at, blankStatus, progressOf, statusOf } from '../../../../ui/console/fixtures.js';
 

@@ -18,9 +18,9 @@ import { bringsBack, failedBefore } from '../../../../../node/server/changes/fai
 import { answerHistory } from '../../../../../node/server/changes/history-answer.js';
 import { lastChangeOf, listRejections } from '../../../../../node/server/changes/rejections.js';
 import { planUndo, runUndo } from '../../../../../node/server/changes/undo.js';
+import type { Progress } from '../../../../../node/server/fleet/routers/index.js';
 import { readPage } from '../../../../../node/server/history/page.js';
 import { pastRejections } from '../../../../../node/server/history/past-rejections.js';
-import type { Progress } from '../../../../../node/server/routers/index.js';
 import { Model, stamp } from '../../../../core/model/support.js';
 import { testSeed } from '../../../../support/seed.js';
 import { routerEvent } from '../../../../ui/console/fixtures.js';

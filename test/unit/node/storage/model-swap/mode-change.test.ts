@@ -2,7 +2,7 @@
 import test from 'ava';
 import { modelHash } from '../../../../../node/model/index.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
-import { modeChange } from '../../../../../node/server/operations/mode-actions.js';
+import { modeChange } from '../../../../../node/server/cluster/operations/mode-actions.js';
 import { type ControllerStorage, openStorage } from '../../../../../node/storage/index.js';
 import { change, entity } from '../../../../core/storage/model-store-contract.js';
 import { begin, identity, timeline, write } from '../../../../core/storage/storage-contract.js';

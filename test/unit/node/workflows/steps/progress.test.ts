@@ -2,7 +2,7 @@
 import test from 'ava';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { initialConfiguration } from '../../../../../node/raft/index.js';
-import { StallWatch } from '../../../../../node/server/routers/presence/stall-watch.js';
+import { StallWatch } from '../../../../../node/server/fleet/routers/presence/stall-watch.js';
 import type { Work } from '../../../../../node/workflows/definition.js';
 import { appliesAtLeader, catchUp } from '../../../../../node/workflows/join.js';
 import { backUpTwice } from '../../../../../node/workflows/steps/backup.js';

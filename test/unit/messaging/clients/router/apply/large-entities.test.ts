@@ -7,9 +7,9 @@ import { toChange } from '../../../../../../messaging/clients/router/sync/change
 import { noChanges } from '../../../../../../messaging/clients/router/sync/change-buffer.js';
 import type { NatsConnection } from '../../../../../../messaging/nats/connection.js';
 import { jsonBytes } from '../../../../../../messaging/util/json-size.js';
-import { serviceLimits } from '../../../../../../node/server/routers/limits.js';
-import { PageBodies } from '../../../../../../node/server/routers/sync/page-bodies.js';
-import { SyncPacer } from '../../../../../../node/server/routers/sync/sync-pacer.js';
+import { serviceLimits } from '../../../../../../node/server/fleet/routers/limits.js';
+import { PageBodies } from '../../../../../../node/server/fleet/routers/sync/page-bodies.js';
+import { SyncPacer } from '../../../../../../node/server/fleet/routers/sync/sync-pacer.js';
 import { largeChange, largeConfig } from '../../../../../support/large-configs.js';
 import { eventually } from '../../../../../support/wait.js';
 import { ManualClock } from '../../../../../system/router/support/manual-clock.js';

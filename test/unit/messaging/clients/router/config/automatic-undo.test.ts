@@ -1,7 +1,7 @@
 /** An automatic undo does not take down a router that serves, and an operator's undo is obeyed. On injected time. */
 import test from 'ava';
 import { isAutomaticUndo } from '../../../../../../messaging/wire/identifiers.js';
-import { undoBehind } from '../../../../../../node/server/routers/undo-cause.js';
+import { undoBehind } from '../../../../../../node/server/fleet/routers/undo-cause.js';
 import { GuardedProgram, settledProgram } from './guarded-program.js';
 
 const hourMs = 3_600_000;

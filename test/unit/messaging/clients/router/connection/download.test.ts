@@ -5,7 +5,7 @@ import { answerBytes, measuredForMs } from '../../../../../../messaging/clients/
 import { Download } from '../../../../../../messaging/clients/router/connection/download.js';
 import { compress, decodePiece, decompress } from '../../../../../../messaging/wire/answer-piece.js';
 import type { SyncRequest } from '../../../../../../messaging/wire/schemas/router.js';
-import { SplitAnswers } from '../../../../../../node/server/routers/sync/split-answers.js';
+import { SplitAnswers } from '../../../../../../node/server/fleet/routers/sync/split-answers.js';
 
 const request: SyncRequest = { v: 1, router: 'r1', want: { what: 'model', cursor: null } };
 const compressed = { ...request, encoding: 'br' };

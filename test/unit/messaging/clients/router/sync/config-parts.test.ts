@@ -10,7 +10,7 @@ import type { Entity } from '../../../../../../messaging/index.js';
 import { configIdsOf } from '../../../../../../messaging/wire/kinds/config.js';
 import { selectionOf, selects } from '../../../../../../messaging/wire/kinds/selection.js';
 import type { ModelChange } from '../../../../../../messaging/wire/schemas/model.js';
-import { SharedModel, type Wanted } from '../../../../../../node/server/routers/sync/shared-model.js';
+import { SharedModel, type Wanted } from '../../../../../../node/server/fleet/routers/sync/shared-model.js';
 import { type Random, seededRandom } from '../../../../../support/random.js';
 import { ModelSource, Replica, sorted } from '../../../../../system/router/support/source.js';
 

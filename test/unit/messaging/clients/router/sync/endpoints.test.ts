@@ -10,7 +10,7 @@ import {
 import { initialState, reduce } from '../../../../../../messaging/clients/router/sync/router-state.js';
 import type { Endpoint, EndpointList } from '../../../../../../messaging/index.js';
 import { endpointListSchema } from '../../../../../../messaging/wire/schemas/router.js';
-import { makeEndpointList } from '../../../../../../node/server/routers/index.js';
+import { makeEndpointList } from '../../../../../../node/server/fleet/routers/index.js';
 import { seededRandom } from '../../../../../support/random.js';
 import { anyList, isGoodAfter } from '../../../../../system/router/support/lists.js';
 

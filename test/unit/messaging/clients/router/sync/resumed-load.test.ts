@@ -4,8 +4,8 @@ import * as following from '../../../../../../messaging/clients/router/sync/foll
 import { toQuorateError } from '../../../../../../messaging/wire/errors.js';
 import { byKindAndId } from '../../../../../../messaging/wire/model/entity-hash.js';
 import { partReplySchema } from '../../../../../../messaging/wire/schemas/directed.js';
-import { inPageOrder } from '../../../../../../node/server/routers/sync/page-order.js';
-import { SharedModel } from '../../../../../../node/server/routers/sync/shared-model.js';
+import { inPageOrder } from '../../../../../../node/server/fleet/routers/sync/page-order.js';
+import { SharedModel } from '../../../../../../node/server/fleet/routers/sync/shared-model.js';
 import { ModelSource, Replica, sorted } from '../../../../../system/router/support/source.js';
 
 /** A router that has received ten pages from a controller whose graph is in the order of creation. */

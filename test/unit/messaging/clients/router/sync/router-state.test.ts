@@ -16,7 +16,7 @@ import type { EndpointList } from '../../../../../../messaging/index.js';
 import { QuorateError } from '../../../../../../messaging/wire/errors.js';
 import { protocolVersion } from '../../../../../../messaging/wire/protocol.js';
 import type { HelloReply } from '../../../../../../messaging/wire/schemas/router.js';
-import { checkEndpoints } from '../../../../../../node/server/routers/verification/mark-check.js';
+import { checkEndpoints } from '../../../../../../node/server/fleet/routers/verification/mark-check.js';
 
 const list: EndpointList = {
   v: 1,

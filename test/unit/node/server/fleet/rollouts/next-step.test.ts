@@ -1,0 +1,122 @@
+/** The smaller rules of a rollout. */
+
+import test from 'ava';
+import { readReport } from '../../../../../../messaging/rules/rollout/programs.js';
+import { skipRefusal } from '../../../../../../messaging/rules/rollout/report-verdict.js';
+import { unintendedStop } from '../../../../../../messaging/rules/rollout/router-effects.js';
+import type { Rejection } from '../../../../../../messaging/wire/schemas/rollout.js';
+import { hasStalled } from '../../../../../../node/server/fleet/rollouts/next-step.js';
+import {
+  conditionsIn,
+  conditionsWith,
+  type RouterState,
+  stateOf,
+} from '../../../../../../node/server/fleet/rollouts/router-state.js';
+import { firstStage, written } from '../../../../../support/reports.js';
+
+test('a troubled router is harmed only by a rejection that its earlier fault does not explain', (t) => {
+  const of = (id: string, reason: string, more = {}): Rejection => ({
+    kind: 'config',
+    id,
+    version: 2,
+    reason,
+    ...more,
+  });
+  const reportOf = (rejected: Rejection[], healthy: boolean) => ({
+    id: 'a',
+    presence: 'online' as const,
+    applied: readReport({
+      position: written,
+      rejected,
+      rejectedCount: rejected.length,
+      health: { healthy },
+      ignoresOtherTypes: true,
+    }),
+  });
+  const site = of('site', 'line 7: bad site');
+  const table: [
+    before: Rejection[],
+    isHealthy: boolean,
+    now: [Rejection, ...Rejection[]],
+    expected: RouterState['type'],
+  ][] = [
+    [[site], true, [of('web', 'line 9: bad site')], 'as before'],
+    [[site], true, [of('web', 'in /tmp/x: bad'), of('site', 'in /tmp/x: bad')], 'as before'],
+    [[site], true, [of('web', 'bad port'), site], 'harmed'],
+    [[site], true, [of('web', 'down', { reverted: true }), of('site', 'down')], 'harmed'],
+    [[], true, [of('web', 'bad'), of('site', 'bad')], 'harmed'],
+    [[], true, [of('web', 'no such process', { step: 'reload' })], 'harmed'],
+    [[], false, [of('web', 'no such process', { step: 'reload' })], 'as before'],
+    [[], false, [of('web', 'reload is no directive', { step: 'check' })], 'harmed'],
+    [[], false, [of('web', 'check failed (exit code 1)')], 'harmed'],
+  ];
+  for (const [before, isHealthy, now, expected] of table) {
+    const begun = { ...firstStage, stage: 0, drivers: ['ann'] };
+    const recorded = conditionsWith(begun, { planned: ['a'], joining: ['a'] }, [reportOf(before, isHealthy)], []);
+    const verdict = { state: 'rejected', rejection: now[0], final: true } as const;
+    const report = { ...reportOf(now, isHealthy), verdict, isSettled: true, hasTime: true };
+    t.is(stateOf(conditionsIn({ ...begun, ...recorded })('a'), report).type, expected, now[0].reason);
+  }
+
+  const rejection = of('web', 'reload is not possible');
+  const verdict = { state: 'rejected', rejection, final: true } as const;
+  const applied = { ...reportOf([rejection], false).applied, isAgent: false };
+  const sick = conditionsIn({ ...firstStage, unhealthy: ['a'] })('a');
+  const state = stateOf(sick, { presence: 'online', applied, verdict, isSettled: true, hasTime: true });
+  t.is(state.type, 'harmed', 'only the wording of an agent is read');
+});
+
+test('a rollout of 0.6.0 keeps what it has recorded of its unhealthy routers', (t) => {
+  t.like(conditionsIn({ ...firstStage, unhealthy: ['a'] })('a'), { wasUnhealthy: true, unhealthyAtStage: true });
+});
+
+test('a rollout has stalled if it is paused, stands still, or has had no driver for a minute', (t) => {
+  const drive = { timeoutMs: 1 };
+  for (const [given, undrivenMs, expected] of [
+    [{ drive }, 59_999, false],
+    [{ drive }, 60_000, true],
+    [{}, 60_000, true],
+    [{ drive, halted: 'failed' }, 0, true],
+    [{ drive: { ...drive, detach: true } }, 60_000, false],
+    [{ drive: { ...drive, untilStage: 1 }, passed: 1 }, 0, true],
+    [{ state: 'undoing' }, 60_000, false],
+  ] as const)
+    t.is(hasStalled({ ...firstStage, ...given }, undrivenMs), expected, JSON.stringify(given));
+});
+
+test('under a policy, a rollout moves only from a stage that has passed to the next one', (t) => {
+  const bound = { ...firstStage, stages: [1, 1, 1], reservation: { limit: 1, canaries: [], stopped: [] } };
+  for (const [stage, passed, target, isAllowed] of [
+    [0, 0, 1, true],
+    [0, 0, 3, false],
+    [1, 0, 2, false],
+    [1, 1, 2, true],
+    [1, 1, 3, false],
+    [3, 2, 3, false],
+    [3, 3, 3, true],
+  ] as const)
+    t.is(skipRefusal({ ...bound, stage, passed }, target) === null, isAllowed, `${stage} to ${target}`);
+});
+
+test('a router may stop serving a type only if it takes up the replacement, or was meant to stop', (t) => {
+  for (const [before, after, handled, isUnderPolicy, fails] of [
+    [['p.v1'], ['p.v2'], [], true, true],
+    [['p.v1'], ['p.v2'], [], false, true],
+    [['p.v1'], ['p.v2'], ['p.v2'], true, false],
+    [['p.v1'], ['p.v2', 'q'], ['q'], true, true],
+    [['p.v1'], ['q'], ['q'], true, false],
+    [['p.v1'], ['q'], [], true, true],
+    [['p.v1'], ['q'], [], false, false],
+    [['p.v1'], [], [], true, false],
+    [[], ['p.v2'], [], true, false],
+  ] as const) {
+    const report = readReport({
+      position: null,
+      rejected: [],
+      rejectedCount: 0,
+      notServing: ['p.v1'],
+      configTypes: ['p.v1', ...handled],
+    });
+    t.is(unintendedStop({ before, after }, report, isUnderPolicy) !== undefined, fails, `${before} to ${after}`);
+  }
+});
