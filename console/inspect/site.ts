@@ -7,7 +7,7 @@ import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
 import { paintedDiff } from '../terminal/diff-lines.js';
 import { type Output, styleOf } from '../terminal/output.js';
-import { routerIdOf } from './running-configs.js';
+import { routerIdOf } from './routers-configs.js';
 
 export async function showSite(
   { out, signal }: CommandContext,

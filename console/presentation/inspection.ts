@@ -13,8 +13,8 @@ import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { isCurrent, type RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
 import { type Cell, stateCell } from './columns/column.js';
 import { isOverdue } from './columns/routers.js';
+import { runningChange, runningName, runningState } from './config-verdicts.js';
 import { formatAge, formatBytes, formatCount, formatDuration, formatTime, plural } from './format.js';
-import { runningChange, runningName, runningState } from './running-configs.js';
 import type { Tone } from './tones.js';
 
 export interface Site {

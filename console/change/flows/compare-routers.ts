@@ -6,8 +6,8 @@ import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { isCurrent, type RunningConfig } from '../../../messaging/wire/schemas/running-configs.js';
+import { shortfallText } from '../../presentation/config-verdicts.js';
 import { formatAge, formatCount } from '../../presentation/format.js';
-import { shortfallText } from '../../presentation/running-configs.js';
 import { clean } from '../../presentation/text.js';
 import type { DescribedConfigs } from '../reconcile/described-configs.js';
 

@@ -14,6 +14,7 @@ import { takeExit } from './commands/command-line.js';
 import { takeProcessOutcome } from './commands/processes.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { pollWaiting } from './commands/typed.js';
+import { pollRunning, takeRunning } from './data/config-reports.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched, takeReplanned } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
 import { pollRegister, takeRegister } from './data/key-register.js';
@@ -24,7 +25,6 @@ import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js
 import { pollRejections, pollRollout, takeRejections, takeRollout, takeStagedRollout } from './data/rollout.js';
 import { pollRouterEntities, takeRouterEntities } from './data/router-entities.js';
 import { pollRouters, takeRouters } from './data/routers.js';
-import { pollRunning, takeRunning } from './data/running-configs.js';
 import { pollSite, takeSite } from './data/site.js';
 import {
   onRestoreFileRead,

@@ -10,7 +10,7 @@ import { heldRemedy, isHeld, namesText, reasonsText } from '../../../../messagin
 import { byText, exactDuration, plural } from '../../../../messaging/util/words.js';
 import { rulesType } from '../../../../messaging/wire/kinds/config.js';
 import type { Position } from '../../../../messaging/wire/position.js';
-import { runningName, shortfallText } from '../../../presentation/running-configs.js';
+import { runningName, shortfallText } from '../../../presentation/config-verdicts.js';
 import { type CommandContext, followUp } from '../../../terminal/context.js';
 import type { WriteOutcome } from '../drive/follow-write.js';
 

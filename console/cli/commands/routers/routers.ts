@@ -5,7 +5,7 @@ import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
 import { allOfKind, allRouters, pageLimit } from '../../../client/read-routers.js';
 import { anyText, text } from '../../../formats/value-schemas.js';
-import { showRunningConfigs } from '../../../inspect/running-configs.js';
+import { showRunningConfigs } from '../../../inspect/routers-configs.js';
 import { showSite } from '../../../inspect/site.js';
 import { retireRouter } from '../../../operations/retire-router.js';
 import { retryRouters } from '../../../operations/retry-routers.js';

@@ -19,8 +19,6 @@ import {
   routerState,
   routerSync,
 } from '../../../presentation/columns/routers.js';
-import type { EventRow } from '../../../presentation/event-row.js';
-import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../../presentation/format.js';
 import {
   runningChange,
   runningName,
@@ -28,7 +26,9 @@ import {
   runningState,
   runningStateAndAge,
   sortedRunning,
-} from '../../../presentation/running-configs.js';
+} from '../../../presentation/config-verdicts.js';
+import type { EventRow } from '../../../presentation/event-row.js';
+import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../../presentation/format.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { textLines, yamlLines } from '../../../presentation/yaml.js';
 import { commandHint } from '../../key-bindings.js';

@@ -3,10 +3,9 @@
 import { visibleProse } from '../../messaging/util/escapes.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
 import type { RunningConfig } from '../../messaging/wire/schemas/running-configs.js';
+import { getEntity } from '../client/read-entities.js';
 import { allRouters } from '../client/read-routers.js';
 import { allRunningConfigs } from '../client/read-running.js';
-import { getEntity } from '../client/read-entities.js';
-import { formatTime } from '../presentation/format.js';
 import {
   lackedPosition,
   runningName,
@@ -15,7 +14,8 @@ import {
   runningState,
   runningStateAndAge,
   sortedRunning,
-} from '../presentation/running-configs.js';
+} from '../presentation/config-verdicts.js';
+import { formatTime } from '../presentation/format.js';
 import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
 import { type Column, tableLines } from '../terminal/table.js';
