@@ -136,7 +136,8 @@ test('an edit and the log show no secret, wherever it came from', async (t) => {
 });
 
 test('a password in the output of a command reaches neither a reason nor an inspection', async (t) => {
-  const health = 'test ! -e down || { echo "cannot reach postgres://app:$(echo UrlPass)991@db/shop"; exit 1; }';
+  const health =
+    'test ! -e down || { echo "cannot reach postgres://app:$(echo UrlPass)991@db/shop with Authorization: Bearer $(echo UrlPass)991"; exit 1; }';
   const site = await startSite(t, { app: { health } });
   writeFileSync(site.at('shop', 'down'), '');
   await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.health?.healthy === false);
