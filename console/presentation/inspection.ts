@@ -1,5 +1,5 @@
 /** Words the state of a router's programs, and its agent's answer to an inspection, for the command line and the console. Pure. */
-import { type ProgramReport, reportOf } from '../../messaging/rules/rollout/programs.js';
+import { type ProgramReport, programOf, reportOf } from '../../messaging/rules/rollout/programs.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { openingText } from '../../messaging/wire/kinds/window.js';
 import {
@@ -45,11 +45,22 @@ export interface ProgramSummary {
 
 /** Those in trouble come first. */
 export function programSummaries(site: Site): readonly ProgramSummary[] {
-  const all = (reportOf(site.router)?.programs ?? []).map((program) => summaryOf(site, program));
+  const report = reportOf(site.router);
+  const unmanaged = report?.isAgent ? site.configs.filter(({ type }) => programOf(report, type) === undefined) : [];
+  const all = [...(report?.programs ?? []).map((program) => summaryOf(site, program)), ...unmanaged.map(withoutRule)];
   const rank = ({ verdict, health, facts }: ProgramSummary): number =>
     Math.min(...[verdict, health, ...facts].map(({ tone }) => (tone === 'bad' ? 0 : tone === 'warn' ? 1 : 2)));
   return all.toSorted((one, other) => rank(one) - rank(other));
 }
+
+const withoutRule = (config: RunningConfig): ProgramSummary => ({
+  name: config.type,
+  verdict: stateCell('warn', 'no rule'),
+  health: stateCell('info', 'unknown', 'dim'),
+  reason: `the agent runs no rule for the config ${runningName(config)}`,
+  rejections: [],
+  facts: [],
+});
 
 function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
   const { types, rejected, health } = program;

@@ -427,8 +427,8 @@ function failRestore(
   // A further attempt at the rejected data would interrupt the start too.
   const [next, ...verdicts] =
     isSlow && revert !== null ? reject(failed, revert.failure, Infinity) : endRestore(failed, revert, context);
-  const onBase =
-    base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error, ...(step && { step }) } }] : [];
+  const outcome = { reason: error, ...(step && { step }), ...(base.data !== null && { ranBefore: true }) };
+  const onBase = base.key === state.wanted?.key ? [{ key: base.key, outcome }] : [];
   return [next, ...onBase, ...verdicts];
 }
 
