@@ -21,7 +21,7 @@ import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { pollReports } from '../change/rollout/drive/poll-reports.js';
 import { waitDefaultMs } from '../change/rollout/flows/wait.js';
 import { allRouters } from '../client/read-routers.js';
-import { editsText, onlyWaits } from '../presentation/retry-checks.js';
+import { editsText, hurriedBy, hurriedText, onlyWaits } from '../presentation/retry-checks.js';
 import { clean } from '../presentation/text.js';
 import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
@@ -53,7 +53,7 @@ export async function retryRouters(
     retry(client, {
       ...given,
       signal,
-      onEdit: ({ router, ...drift }) => out.warn(clean(`${router} ${editsText(drift)}`)),
+      warn: (sentence) => out.warn(clean(sentence)),
     }),
   );
   for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
@@ -71,21 +71,22 @@ interface Retry {
   readonly id?: string | undefined;
   readonly waitTimeoutMs?: number | undefined;
   readonly signal: AbortSignal;
-  /** Called before the routers are asked, for each that will replace an edit by hand. */
-  readonly onEdit?: (edit: ReturnType<typeof editsOf>[number]) => void;
+  /** Called before the routers are asked, with each effect that the operator may not expect. */
+  readonly warn?: (sentence: string) => void;
 }
 
 /** @throws QuorateError unless the routers have reported that the attempt has helped */
-export async function retry(
-  client: ApiClient,
-  { id, waitTimeoutMs: timeoutMs = waitDefaultMs, signal, onEdit }: Retry,
-) {
+export async function retry(client: ApiClient, { id, waitTimeoutMs: timeoutMs = waitDefaultMs, signal, warn }: Retry) {
   const named = namedRouters(await allRouters(client), id);
   const before = named.filter(
     (view) => needsRetry(reportOf(view)) || (id !== undefined && (isUnhealthyAgent(reportOf(view)) || onlyWaits(view))),
   );
   const edits = editsOf(before);
-  for (const edit of edits) onEdit?.(edit);
+  for (const edit of edits) warn?.(`${edit.router} ${editsText(edit)}`);
+  for (const view of before) {
+    const hurried = onlyWaits(view) ? [] : hurriedBy(view);
+    if (hurried.length > 0) warn?.(`${view.id} ${hurriedText(hurried)}`);
+  }
   await ask(client, before);
   const outcome = await pollReports<Outcome>(
     async (elapsedMs) => {

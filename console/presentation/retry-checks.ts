@@ -1,5 +1,5 @@
 /** Says what a retry would do on one router, or why it would do nothing. Pure. */
-import { type Drift, driftText, reportOf } from '../../messaging/rules/rollout/programs.js';
+import { type Drift, driftText, type ProgramReport, reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
   heldRemedy,
   isHeld,
@@ -7,6 +7,7 @@ import {
   needsRetry,
   unhealthyPrograms,
 } from '../../messaging/rules/rollout/reports.js';
+import { rulesType } from '../../messaging/wire/kinds/config.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import type { Level } from './tones.js';
 
@@ -34,6 +35,21 @@ export function onlyWaits(view: RouterView): boolean {
   return report?.window?.waiting !== undefined && !needsRetry(report) && !isUnhealthyAgent(report);
 }
 
+/** The programs whose changes a retry applies although they wait for the window. */
+export function hurriedBy(view: RouterView): readonly string[] {
+  const programs = reportOf(view)?.programs ?? [];
+  const isFailing = ({ rejected, health }: ProgramReport): boolean => rejected.length > 0 || health?.healthy === false;
+  const isHurried = (each: ProgramReport): boolean =>
+    onlyWaits(view) ||
+    isFailing(each) ||
+    each.hasDrifted ||
+    (each.types.includes(rulesType) && programs.some(isFailing));
+  return programs.flatMap((each) => (each.waiting && isHurried(each) ? each.types : []));
+}
+
+export const hurriedText = (types: readonly string[]): string =>
+  `will apply the changes of ${types.map((type) => (type === rulesType ? 'its rules' : type)).join(', ')} at once, although they wait for its window`;
+
 export function retryChecks(view: RouterView | undefined): readonly RetryCheck[] {
   if (view?.online !== true) return [check('bad', 'The router is not online.')];
   const report = reportOf(view);
@@ -41,6 +57,7 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     isHeld(each) ? 'held' : 'rejected',
   );
   const ill = report && isUnhealthyAgent(report) ? unhealthyPrograms(report) : [];
+  const hurried = hurriedBy(view);
   const effects = [
     ...rejected.map(({ kind, id, reason }) =>
       check('warn', `It tries ${kind} ${id} again, which may do the same harm.`, reason),
@@ -51,7 +68,7 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     ...ill.map(({ types, health }) =>
       check('info', `It reloads ${types.join(', ')}, which is unhealthy.`, health?.reason),
     ),
-    ...(onlyWaits(view) ? [check('warn', 'It applies the changes that wait for its window, at once.')] : []),
+    ...(hurried.length > 0 ? [check('warn', `It ${hurriedText(hurried)}.`)] : []),
   ];
   const holds =
     held.length > 0

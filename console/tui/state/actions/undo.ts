@@ -1,4 +1,5 @@
 import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
+import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { CheckedUndo } from '../../../change/write/dialogs.js';
@@ -99,7 +100,11 @@ export function takeUndone(state: State, answer: AnswerTo<'model.undo'>): Step<S
   const place = placeOf(closed);
   const [read, effects] = place.screen === 'changes' ? readChanges(closed, place.of) : [closed, []];
   const sentence = `Undone in ${clusterText(state)}: ${countsText(counts)}.`;
-  return [flash(read, 'ok', sentence, `The undo is ${formatPosition(position)}, and can be undone, too.`), effects];
+  const mayWait = state.routerEntities.entities.some(windowsOf) ? ' A router with a window may wait for it.' : '';
+  return [
+    flash(read, 'ok', sentence, `The undo is ${formatPosition(position)}, and can be undone, too.${mayWait}`),
+    effects,
+  ];
 }
 
 export function inUndo(state: State, dialog: UndoOverlay, action: Action | null, text: string): Step<State> {

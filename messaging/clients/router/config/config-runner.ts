@@ -73,6 +73,9 @@ interface Handled extends Reported {
 
 const isSuspended = ({ endsAtMs, hasConfig }: Handled): boolean => endsAtMs !== undefined && hasConfig !== false;
 
+const isFailing = ({ guard, calls, versions }: Handled): boolean =>
+  versions.report().rejectedCount > 0 || (calls.rendering !== undefined && guard?.health?.healthy === false);
+
 function stateOf({ guard, versions, hasConfig }: Handled, { good, latest, unverified }: Checkpoint): ProgramState {
   return {
     hasConfig,
@@ -210,13 +213,11 @@ export class ConfigRunner {
   /** A retry does not wait for the window. It concerns the programs in trouble, or else all that wait. */
   retry(): void {
     const all = [...this.#handled.values()];
-    const troubled = all.filter(
-      ({ guard, calls, versions }) =>
-        versions.report().rejectedCount > 0 ||
-        guard?.drift.length ||
-        (calls.rendering && guard?.health?.healthy === false),
-    );
+    const troubled = all.filter((each) => isFailing(each) || each.guard?.drift.length);
     for (const { guard } of troubled.length > 0 ? troubled : all.filter((each) => each.guard?.waiting)) guard?.hurry();
+    // The rules that wait may be the repair. An edit by hand needs no other rules.
+    const rules = this.#handled.get(rulesType)?.guard;
+    if (rules?.waiting && troubled.some(isFailing)) rules.hurry();
     for (const { guard } of all) guard?.retry();
     this.#retries.asked += 1;
     this.#wake();
