@@ -105,7 +105,7 @@ inTerminal('a retry says where an edit is kept, and does not stop a script in a 
   await eventually(async () => (await quorate('routers --json')).stdout.includes('"drift"'), { what: 'new drift' });
   t.deepEqual(JSON.parse((await quorate('routers retry --json')).stdout), {
     applied: ['c'],
-    edits: [{ router: 'c', files: ['/etc/site'], keptIn: ['/data/edits'] }],
+    edits: [{ router: 'c', files: ['/etc/site'], count: 1, keptIn: ['/data/edits'] }],
     warnings: ['c will replace the changes made by hand to /etc/site; it keeps edited contents in /data/edits'],
   });
 });
