@@ -120,6 +120,7 @@ export function* yamlDocuments(
       offset = document.contents?.range[0] ?? document.range[0];
       const [error] = document.errors;
       if (error !== undefined) {
+        refuseTab(text, lineAt(error.pos[0]), lineAt(error.pos[1]));
         const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
         throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles), true);
       }
@@ -145,6 +146,17 @@ export function* yamlDocuments(
 }
 
 const nestedTooDeeply = 'it is nested too deeply';
+
+/** The parser often takes a line that is indented with a tab for the rest of the previous value, and fails for another reason. */
+function refuseTab(text: string, firstLine: number, lastLine: number): void {
+  const at = text.split('\n', lastLine).findIndex((line, at) => at + 1 >= firstLine && /^ *\t\s*[^\s#]/.test(line));
+  if (at >= 0)
+    throw new YamlProblem(
+      at + 1,
+      'this line is indented with a tab, but YAML needs spaces',
+      'Replace the tab with spaces.',
+    );
+}
 
 function remedyOfSyntax(text: string, hasRoles: boolean): string | undefined {
   if (/^\{.*\}\n\{/m.test(text)) return 'Write a line with `---` between two documents.';
