@@ -8,9 +8,9 @@ import type { Position } from '../../../messaging/wire/position.js';
 import type { CommandContext } from '../../terminal/context.js';
 import { ProgressLine } from '../../terminal/progress.js';
 import type { ApplyCommand } from '../reconcile/apply-command.js';
-import { phasesOf } from '../reconcile/apply-plan.js';
 import { Writes } from '../reconcile/run-writes.js';
 import type { Step } from '../reconcile/step.js';
+import { phasesOf } from '../reconcile/write-order.js';
 import { undoAdvice } from '../rollout/flows/wait.js';
 
 /** Writes the steps of the plan, and returns the position of the last write. */

@@ -28,7 +28,8 @@ import { selectedConfigs } from './selected-configs.js';
 import { type Fleet, selectionsOf } from './selections.js';
 import { checkSelectors } from './selector-checks.js';
 import type { Step } from './step.js';
-import { byReferences, TrialModel } from './trial-model.js';
+import { TrialModel } from './trial-model.js';
+import { byReferences, inWritingOrder, type Match } from './write-order.js';
 
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
@@ -76,12 +77,6 @@ export function isAmong(
 ): boolean {
   if (only === undefined) return true;
   return kind === 'config' ? only.includes(typeOfConfig({ spec })) : kind === 'configType' && only.includes(name);
-}
-
-interface Match {
-  readonly manifest: Manifest;
-  /** The entity that the manifest describes; undefined for a new one. */
-  readonly held: Entity | undefined;
 }
 
 class ApplyPlanning {
@@ -459,32 +454,6 @@ class ApplyPlanning {
   }
 }
 
-/**
- * Orders the entities so that each is written after those that it refers to, and after the one whose name it takes.
- * Only renames that form a cycle, such as a swap, cannot be ordered in this way.
- */
-function inWritingOrder(matched: readonly Match[]): readonly Match[] {
-  const byOldName = new Map(
-    matched.flatMap((each) => (each.held === undefined ? [] : [[nameKey(each.held), each] as const])),
-  );
-  const isNew = ({ held }: Match): number => Number(held === undefined);
-  // A site must not try data under the rule that the same files replace.
-  const isData = ({ manifest }: Match): number => Number(typeOfConfig(manifest) !== rulesType);
-  const seen = new Set<Match>();
-  return matched
-    .toSorted((a, b) => byReferences(a.manifest.kind, b.manifest.kind) || isNew(a) - isNew(b) || isData(a) - isData(b))
-    .flatMap((first) => {
-      const chain: Match[] = [];
-      let next: Match | undefined = first;
-      while (next !== undefined && !seen.has(next)) {
-        seen.add(next);
-        chain.push(next);
-        next = byOldName.get(nameKey(next.manifest));
-      }
-      return chain.reverse();
-    });
-}
-
 const selectorField = 'routers';
 
 /** Whether an update only gives a config its first stored selector, which overwrites nothing. */
@@ -552,20 +521,4 @@ function located(manifest: Manifest, { code, message, remedy, details }: Quorate
   const field = code === 'version-mismatch' ? 'version' : details?.['field'];
   const error = QuorateError.fromWire({ code, message, remedy: remedies[code] ?? remedy, details });
   return atPlace(manifest.placeOf(typeof field === 'string' ? field : undefined), error);
-}
-
-/**
- * Groups the steps that may be written concurrently. A rename gets its own phase, because the next step may use the old
- * name.
- */
-export function phasesOf(steps: readonly Step[]): readonly (readonly Step[])[] {
-  const phases: Step[][] = [];
-  const isRename = ({ before, entity }: Step): boolean => before !== null && before.name !== entity.name;
-  for (const step of steps) {
-    const phase = phases.at(-1);
-    const first = phase?.[0];
-    if (first?.kind === step.kind && first.type === step.type && !isRename(first) && !isRename(step)) phase?.push(step);
-    else phases.push([step]);
-  }
-  return phases;
 }

@@ -15,7 +15,8 @@ import { invalidImport } from '../../model-files/invalid-import.js';
 import { withoutApplyTags, withoutKeyTags } from '../../model-files/key-tags.js';
 import type { AnySource, Remark, Wanted } from '../../model-files/source.js';
 import { type OnlyInModel, onlyInModelOf } from './only-in-model.js';
-import { byReferences, TrialModel } from './trial-model.js';
+import { TrialModel } from './trial-model.js';
+import { byReferences } from './write-order.js';
 
 /** The model's entities of one kind, in pages, in the order of their ids. */
 export type ReadKind = (kind: string) => AsyncIterable<readonly Entity[]> | Iterable<readonly Entity[]>;

@@ -25,17 +25,6 @@ import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
 import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 import type { Draft, EntityRules } from '../../model-files/entity-rules.js';
 
-/** Entities that others refer to come first. */
-const kindOrder = ['configType', 'config', 'router', 'service', 'identity', 'policy'];
-
-/**
- * Sorts kinds so that referenced kinds come first. Unknown kinds come last, because they may refer to any other kind.
- */
-export function byReferences(a: string, b: string): number {
-  const placeOf = (kind: string): number => (kindOrder.includes(kind) ? kindOrder.indexOf(kind) : kindOrder.length);
-  return placeOf(a) - placeOf(b);
-}
-
 export class TrialModel extends ModelOverlay {
   readonly #rules: EntityRules;
   #placeholders = 0;
