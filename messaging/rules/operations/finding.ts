@@ -29,6 +29,6 @@ export const withVariant = (variant: string, finding: Finding): LocalFinding => 
 
 export const variantOf = (finding: LocalFinding): string | undefined => finding[variantKey];
 
-/** Released leaders have no field for the operation that is in the way. Their remedy names it, and is compared whole. */
+/** A leader of 0.12.0 names the operation that is in the way only in its remedy. */
 export const fromLeader = (finding: Finding): Finding =>
-  finding.check === 'no-operation-running' ? withVariant(finding.remedy, finding) : finding;
+  finding.check === 'no-operation-running' ? withVariant(finding.operation ?? finding.remedy, finding) : finding;

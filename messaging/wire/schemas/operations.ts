@@ -168,6 +168,8 @@ export const findingSchema = z.object({
   remedy: z.string(),
   /** Findings with the same cause have the same remedy. Only plans have it. */
   cause: causeSchema.optional(),
+  /** The id of another operation that is in the way. Only plans have it. */
+  operation: z.string().optional(),
 });
 export type Finding = z.infer<typeof findingSchema>;
 

@@ -41,6 +41,7 @@ export interface Answer {
   readonly remedy?: string;
   /** The members whose repair would end this finding. If one is in trouble, the remedy for that cause is given. */
   readonly blames?: readonly string[];
+  readonly operation?: Finding['operation'];
 }
 
 export const ok = (sentence: string): Answer => ({ outcome: 'ok', sentence });

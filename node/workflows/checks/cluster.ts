@@ -13,6 +13,7 @@ import { shellOperands, shellOption } from '../../../messaging/util/shell-word.j
 import { plural } from '../../../messaging/util/words.js';
 import { isDrivenByDeploy } from '../../../messaging/wire/identifiers.js';
 import {
+  type Facts,
   heardNow,
   inabilityIn,
   isHealthy,
@@ -23,7 +24,7 @@ import {
   unhealthyVoters,
 } from '../facts.js';
 import { impactNow } from '../impact.js';
-import { blaming, type Check, fail, ok, quorumInWords, warn } from './check.js';
+import { type Answer, blaming, type Check, fail, ok, quorumInWords, warn } from './check.js';
 
 /** Recommended maximum number of voters. More voters slow every write down and hardly add safety. */
 export const votersSensibleMax = 7;
@@ -72,29 +73,32 @@ export const noChangePending: Check = {
 export const noOperationRunning: Check = {
   name: 'no-operation-running',
   remedy: 'Wait until it ends, or watch it: `quorate operations watch ID`.',
-  answer: (facts) => {
-    const { running } = facts;
-    if (running === null) return ok('no operation is running');
-    const { parameters, runner } = running;
-    const name = `the operation ${running.id} (${parameters.workflow})`;
-    const node = awaitedRestart(running);
-    const joiner = joinerOf(running);
-    if (joiner !== undefined && !heardNow(facts).some(({ status }) => status.node === joiner))
-      return fail(`${name} is waiting for ${joiner}, which does not answer`, silentJoinerRemedy(running, joiner));
-    if (node === null)
-      return fail(
-        `${name} is running on ${runner}`,
-        `Wait until it ends, or watch it: \`quorate operations watch ${shellOperands(running.id)}\`.`,
-      );
-    const advice = isDrivenByDeploy(running)
-      ? 'If that command was interrupted, repeat it'
-      : `It does not continue by itself. Install the new version and restart ${node}${howTo([placeIn(facts, node)], 'restart')}`;
-    return fail(
-      `${name} is waiting for ${restarterOf(running)} to restart ${node}`,
-      `${advice}, or cancel the operation: \`quorate operations cancel ${shellOperands(running.id)}\`.`,
-    );
-  },
+  answer: (facts) =>
+    facts.running === null
+      ? ok('no operation is running')
+      : { ...busyWith(facts, facts.running), operation: facts.running.id },
 };
+
+function busyWith(facts: Facts, running: NonNullable<Facts['running']>): Answer {
+  const { parameters, runner } = running;
+  const name = `the operation ${running.id} (${parameters.workflow})`;
+  const node = awaitedRestart(running);
+  const joiner = joinerOf(running);
+  if (joiner !== undefined && !heardNow(facts).some(({ status }) => status.node === joiner))
+    return fail(`${name} is waiting for ${joiner}, which does not answer`, silentJoinerRemedy(running, joiner));
+  if (node === null)
+    return fail(
+      `${name} is running on ${runner}`,
+      `Wait until it ends, or watch it: \`quorate operations watch ${shellOperands(running.id)}\`.`,
+    );
+  const advice = isDrivenByDeploy(running)
+    ? 'If that command was interrupted, repeat it'
+    : `It does not continue by itself. Install the new version and restart ${node}${howTo([placeIn(facts, node)], 'restart')}`;
+  return fail(
+    `${name} is waiting for ${restarterOf(running)} to restart ${node}`,
+    `${advice}, or cancel the operation: \`quorate operations cancel ${shellOperands(running.id)}\`.`,
+  );
+}
 
 export const noTransferRunning: Check = {
   name: 'no-transfer-running',

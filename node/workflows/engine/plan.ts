@@ -32,7 +32,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
   );
   const subject = { parameters, target, after: workflow.impact(parameters, facts), blank: blank?.status.node };
   const place = placeIn(facts, facts.leader.id);
-  const { outcome, sentence, remedy, blames = [] } = check.answer(facts, subject);
+  const { outcome, sentence, remedy, blames = [], operation } = check.answer(facts, subject);
   return {
     check: check.name,
     outcome,
@@ -46,6 +46,7 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
             true,
           ),
     ...(outcome !== 'ok' && causeAndRemedy(facts, blames, subject)),
+    ...(operation && { operation }),
   };
 }
 

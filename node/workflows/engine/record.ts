@@ -35,9 +35,9 @@ export function newOperation(given: NewOperation): Operation {
   };
 }
 
-/** The stored form has no cause. Adding one needs a gate, because the members' records would otherwise differ. */
+/** The stored form has no cause and no other operation. Adding them needs a gate, because the members' records would otherwise differ. */
 export const recorded = (findings: readonly Finding[]): Finding[] =>
-  findings.map(({ cause: _, ...finding }) => finding);
+  findings.map(({ cause: _cause, operation: _operation, ...finding }) => finding);
 
 export function stepsOf(workflow: Workflow, parameters: OperationParameters): Workflow['steps'] {
   return workflow.steps.filter((step) => step.applies?.(parameters) ?? true);

@@ -122,6 +122,11 @@ test('a confirmation that overrides one running operation does not cover another
   const running = (id: string) => [fromLeader(finding('no-operation-running', 'fail', `Wait for ${id}.`))];
   t.is(worseFindings(running('a'), running('a')).length, 0);
   t.is(worseFindings(running('a'), running('b')).length, 1);
+  const named = (operation: string, remedy: string) => [
+    fromLeader({ ...finding('no-operation-running', 'fail', remedy), operation }),
+  ];
+  t.is(worseFindings(named('a', 'Wait.'), named('a', 'Cancel it.')).length, 0);
+  t.is(worseFindings(named('a', 'Wait.'), named('b', 'Wait.')).length, 1);
 });
 
 test('a removal that was confirmed as 3 → 2 does not leave one voter, until that is confirmed', async (t) => {
