@@ -27,6 +27,8 @@ export const rejectionSchema = z.object({
   position: positionSchema.optional(),
   /** The reason for the rejection, for operators. It is truncated to 256 characters. */
   reason: z.string(),
+  /** Equal for failures with the same cause. A rollout does not hold a cause against its change if the router had it before. */
+  causeId: z.string().max(6).optional(),
   /** The command of an agent that has failed. Absent for other causes. */
   step: applyStepSchema.optional(),
   /** True if the router had begun to use this version, and went back to its previous config. */

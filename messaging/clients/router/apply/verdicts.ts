@@ -60,7 +60,7 @@ export class Verdicts {
   /** Records a failed attempt. Returns true if the rejection or its reason is new, and should therefore be logged. */
   rejected(
     subject: Subject,
-    outcome: Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified' | 'ranBefore'>,
+    outcome: Pick<Rejection, 'reason' | 'causeId' | 'step' | 'reverted' | 'final' | 'unverified' | 'ranBefore'>,
   ): boolean {
     const before = this.#rejectionOf(subject);
     if (before === undefined) this.withdrawn(subject);

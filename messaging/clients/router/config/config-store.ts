@@ -35,6 +35,7 @@ const failureSchema = z.object({
   key: z.string(),
   cause: z.enum(['threw', 'timeout', 'unhealthy', 'cut-off', 'died']),
   reason: z.string(),
+  causeId: z.string().optional(),
   step: applyStepSchema.optional(),
   attempts: z.int(),
   final: z.boolean(),

@@ -27,7 +27,10 @@ import { type Hold, isInForce } from './holds.js';
 import { dataKeyOf, hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
-export type Outcome = Pick<Rejection, 'reason' | 'step' | 'reverted' | 'final' | 'unverified' | 'ranBefore'> | null;
+export type Outcome = Pick<
+  Rejection,
+  'reason' | 'causeId' | 'step' | 'reverted' | 'final' | 'unverified' | 'ranBefore'
+> | null;
 
 /** The config of one type; without one, `entity` is the router. */
 interface Part {

@@ -10,6 +10,7 @@
 
 import { backoffMs } from '../../../util/backoff.js';
 import { formatDuration } from '../../../util/words.js';
+import { causeIdOf } from '../../../wire/model/cause-id.js';
 import type { RouterHealth } from '../../../wire/schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
 import { routerLimits as limits } from '../limits.js';
@@ -375,7 +376,7 @@ function goBack(
     trial.content,
   );
   const text = keepsUndone ? keepsUndoneText(origin + reason) : origin + reason;
-  const [state, failure] = withFailure(pruned, { key, cause, reason: text, step }, context);
+  const [state, failure] = withFailure(pruned, { key, cause, reason: text, causeId: causeIdOf(reason), step }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
   const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;

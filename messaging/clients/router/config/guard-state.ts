@@ -260,13 +260,21 @@ export function failureOf({ record }: GuardState, key: string | undefined): Fail
 /** Counts a failed attempt, and plans the next one. */
 export function withFailure(
   state: GuardState,
-  { key, cause, reason, step }: Pick<Failure, 'key' | 'cause' | 'reason' | 'step'>,
+  { key, cause, reason, causeId, step }: Pick<Failure, 'key' | 'cause' | 'reason' | 'causeId' | 'step'>,
   { nowMs, times }: GuardContext,
 ): readonly [GuardState, Failure] {
   const before = failureOf(state, key);
   const attempts = before?.cause === cause ? before.attempts + 1 : 1;
   const waitMs = retryWaitMs(cause, attempts, times);
-  const failure = { key, cause, reason, ...(step && { step }), attempts, final: waitMs === undefined };
+  const failure = {
+    key,
+    cause,
+    reason,
+    ...(causeId && { causeId }),
+    ...(step && { step }),
+    attempts,
+    final: waitMs === undefined,
+  };
   const recorded = withRecord(state, {
     failures: [...state.record.failures.filter((each) => each !== before), failure],
     deaths: state.record.deaths.filter((each) => each !== key),
@@ -309,9 +317,10 @@ export function withoutFailures(state: GuardState, only?: string): GuardState {
   return { ...withRecord(state, { failures }), rejected: new Map([...state.rejected].filter(([key]) => stays(key))) };
 }
 
-export function outcomeOf({ key, cause, reason, step, final }: Failure, wentBack: boolean): Outcome {
+export function outcomeOf({ key, cause, reason, causeId, step, final }: Failure, wentBack: boolean): Outcome {
   return {
     reason,
+    ...(causeId && { causeId }),
     ...(step && { step }),
     ...(wentBack && cause !== 'threw' && { reverted: true }),
     ...(final && { final }),

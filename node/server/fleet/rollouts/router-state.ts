@@ -1,12 +1,12 @@
 /** Classifies a router that was given a change, by what the rollout has recorded of it and by its reports. Pure. */
 
-import { createHash } from 'node:crypto';
 import {
   type AppliedReport,
   activePrograms,
   type ProgramReport,
 } from '../../../../messaging/rules/rollout/programs.js';
 import { unhealthyPrograms } from '../../../../messaging/rules/rollout/reports.js';
+import { causeIdOf } from '../../../../messaging/wire/model/cause-id.js';
 import type { LostRouter, Rejection } from '../../../../messaging/wire/schemas/rollout.js';
 import type { ProgramFaults, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
@@ -76,7 +76,8 @@ function hasEarlierCause(
   const { id, reason, reverted, unverified, step } = rejection;
   // The failing health check keeps it from accepting anything. An agent cannot reload a program that is down.
   if (isSick && (unverified || reverted || step === 'reload')) return true;
-  if (rejectedFor.includes(causeOf(rejection))) return true;
+  // A leader of 0.12.0 has recorded the hash of the reason.
+  if ([causeOf(rejection), causeIdOf(reason)].some((cause) => rejectedFor.includes(cause))) return true;
   // Configs that a program takes together are refused together, and the message may then read differently.
   return (
     rejectedFor.length > 0 &&
@@ -85,10 +86,8 @@ function hasEarlierCause(
   );
 }
 
-/** A short hash of the reason, without the times, process ids and line numbers that differ between attempts. */
-function causeOf({ reason }: Rejection): string {
-  return createHash('sha256').update(reason.replaceAll(/\d+/g, '')).digest('hex').slice(0, 6);
-}
+/** The reason stands in for the cause if the router sends none, as one of 0.12.0 or a handler of `onApply`. */
+const causeOf = ({ causeId, reason }: Rejection): string => causeId ?? causeIdOf(reason);
 
 /** A change can harm routers that do not get it. The record has room for this many of them. */
 const elsewhereMax = 1_000;
