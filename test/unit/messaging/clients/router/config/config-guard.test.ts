@@ -1,5 +1,6 @@
 /** Each defence of `onConfig`, on injected time. The reason of a rejection shows which defence acted. */
 import test from 'ava';
+import { causeIdOf } from '../../../../../../messaging/wire/model/cause-id.js';
 import { GuardedProgram, settledProgram } from './guarded-program.js';
 
 const hourMs = 3_600_000;
@@ -14,7 +15,12 @@ for (const [is, attempts, reason] of [
     const program = await settledProgram();
     await program.want(is, hourMs);
     t.deepEqual(program.calls, Array.from({ length: attempts }, () => [is, 'good']).flat());
-    t.deepEqual(program.outcomeOf(is), { reason, ...(is !== 'throws' && { reverted: true }), final: true });
+    t.deepEqual(program.outcomeOf(is), {
+      reason,
+      causeId: causeIdOf(reason),
+      ...(is !== 'throws' && { reverted: true }),
+      final: true,
+    });
     await program.crash();
     program.calls.length = 0;
     await program.want(is, 60_000);
@@ -117,7 +123,7 @@ test('last good data that cannot be applied makes the router unhealthy, and is t
   await program.crash();
   await program.want('good', 600_000);
   t.deepEqual(program.guard.health, { healthy: false, reason: 'the last good config cannot be applied: refused' });
-  t.deepEqual(program.outcomeOf('good'), { reason: 'refused' });
+  t.deepEqual(program.outcomeOf('good'), { reason: 'refused', ranBefore: true });
   program.throws.clear();
   await program.pass(60_000);
   t.is(program.outcomeOf('good'), null);
