@@ -24,6 +24,7 @@ const programs = {
     rules: { file: 'dist/test/bench/rules.js' },
     configs: { file: 'dist/test/bench/configs.js' },
     folders: { file: 'dist/test/bench/folders/main.js' },
+    features: { file: 'dist/test/bench/features/main.js' },
     reading: { file: 'dist/test/bench/reading.js' },
     start: { file: 'dist/test/bench/start.js' },
     failover: { file: 'dist/test/bench/failover.js', tool: 'etcd' },

@@ -58,8 +58,8 @@ export async function startScene() {
       const sum = (key: 'in_bytes' | 'out_bytes') => own.reduce((all, each) => all + each[key], 0);
       return { received: sum('out_bytes'), sent: sum('in_bytes') };
     },
-    async startRouters(routers: number) {
-      const options = { routers, processes: 2, scope: 'own', configType: 'web.v1', hasLowPriority: true } as const;
+    async startRouters(routers: number, configType: string | readonly string[] = 'web.v1') {
+      const options = { routers, processes: 2, scope: 'own', configType, hasLowPriority: true } as const;
       const fleet = createFleet({ cluster: cluster.name, servers: [cluster.natsUrl], ...options });
       await fleet.start(timeoutMs);
       return fleet;
