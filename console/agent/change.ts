@@ -1,4 +1,4 @@
-/** One change of a rule's files, as a list of steps, and the search for the culprit if its reload fails. */
+/** The steps of one change of a rule's files. If the reload fails, finds out whether the new files are to blame. */
 import assert from 'node:assert';
 import { isDeepStrictEqual } from 'node:util';
 import { blame } from '../../messaging/clients/router/config/blame.js';
@@ -24,7 +24,7 @@ interface Attempt extends Probe {
   readonly set: SavedSet;
   readonly previousKey: string;
   readonly isNew: boolean;
-  /** Whether the program had any file before. Without one, health passes unchecked. */
+  /** Whether the program had any file before the change. A program without files passes its health check untested. */
   readonly hadFiles: boolean;
   readonly suspects: ReturnType<typeof suspectsOf>;
 }
@@ -51,13 +51,14 @@ async function findEffects({ rule, site, commands }: RuleParts, { set, rendered,
   const { data, revision } = set;
   if (typeof types === 'string') return effectsOfOneType(types, set, isNew, site.loaded);
   const signal = AbortSignal.any([call.signal, abortAfter(rule.files.length * rule.timeout)]);
-  const differs = (other: unknown) => commands.rendersOther(other, rendered, { signal, revision });
+  const differs = (other: unknown) => commands.rendersDifferently(other, rendered, { signal, revision });
   return effectsOf({ types, data, previous: call.previousData ?? null, hasNewFiles: isNew, differs }, site.loaded);
 }
 
 /**
- * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
- * @param hasMoved whether a link was switched meanwhile, so that the first draft is about other files
+ * Renders again if other data was rendered since the first draft. A `render` may write further files, so the last `render` before
+ * a check or a reload must get the data that is being loaded.
+ * @param hasMoved whether a link was switched meanwhile, so that the first draft describes other files
  */
 async function renderLast({ site, commands }: RuleParts, first: Draft, hasMoved: boolean, call: Call): Promise<Draft> {
   const { data, revision } = first.set;
@@ -82,7 +83,10 @@ async function install(parts: RuleParts, draft: Draft, effects: Partial<SavedSet
   return { set, isNew, suspects, previousKey };
 }
 
-/** The keys of the configs that the data changes, those of earlier suspects, and both together. */
+/**
+ * The keys of the configs that may have harmed the program: `own` are changed by this data, `known` are suspects from earlier
+ * changes, and `all` has both.
+ */
 function suspectsOf({ rule: { types }, site }: RuleParts, data: unknown, { key, passed, previousData = null }: Call) {
   const parts = changedKeysByType(types, data, previousData);
   const own = parts.length > 0 ? parts : [key];
@@ -95,24 +99,27 @@ async function reload({ site, commands, program }: RuleParts, attempt: Attempt, 
   const { key, signal, revision } = call;
   await program.load(key, 'wrote', signal);
   if (!attempt.wasRunning) await site.save({ ...site.record, suspects: attempt.suspects.all });
-  // A reload that only sends a signal succeeds even if the program dies of it, but the next one fails.
+  // A reload that only sends a signal succeeds even if it kills the program. Only a second reload fails in that case.
   if (attempt.wasRunning !== false && attempt.hadFiles && program.isUnhealthy)
     await program.health(signal).catch(() => commands.reload({ signal, revision }));
 }
 
-/** Goes back, unless the program was down anyway and the new files may be its fix. Returns the rejection. */
+/**
+ * Restores the previous files, unless the program was already down and the new files may fix it. Returns the error with which the
+ * change is rejected.
+ */
 async function afterFailure(parts: RuleParts, attempt: Attempt, error: unknown, call: Call): Promise<unknown> {
   const { site, commands, program } = parts;
   const { set, previousKey, isNew, wasRunning, hadFiles, suspects } = attempt;
   const { signal, revision } = call;
   const ending = error instanceof CommandError && !signal.aborted ? error.ending : undefined;
-  // A program without any file may need its first ones in order to start.
+  // A program that had no files may have been down only for lack of them, so `mayHaveHarmed` does not count for it.
   const isSuspected = (): boolean =>
     (call.mayHaveHarmed === true && hadFiles) || suspects.own.some((each) => site.record.suspects?.includes(each));
-  // The previous files have just failed too. They could kill a program that a supervisor has started meanwhile.
+  // The previous files have just failed too. Restoring them could kill a program that a supervisor has started meanwhile.
   if (isNew && wasRunning === false && ending !== undefined && !isSuspected())
     return program.leaveAsFix(set, error, signal);
-  // A program that was down all along gives each command the same exit code every time.
+  // Repeat the reload to see whether the new files killed the program. If it was down all along, the exit code stays the same.
   const isUnknown = wasRunning === undefined && ending !== undefined;
   const again = isUnknown ? await endingOf(commands.reload({ signal, revision })) : null;
   const previous = site.record.sets[previousKey];

@@ -77,10 +77,10 @@ async function trialOn(rule: ApplyRule, commands: RuleCommands, data: JsonMap, c
   await site.readRecord();
   const { loaded } = site.record;
   const { key } = contentOf(data);
-  // The revision of running data must not show as a difference.
+  // If this data is already running, reuse its revision, so that the revision does not show as a difference.
   const running = loaded !== null && dataKeyOf(loaded) === key ? site.loaded?.revision : undefined;
   const revision = running || revisionOf(key);
-  // The data that runs is taken to be good.
+  // The dry run assumes that the running data is good.
   const call = { signal: context.signal, revision, passed: [], good: loaded ?? undefined, isUndo: async () => false };
   return { site, call };
 }

@@ -4,9 +4,11 @@ import type { ManagedFiles } from './managed-files.js';
 
 /** One attempt reloads at most the previous files, the new ones twice, and the previous ones again. */
 const reloadsMax = 4;
-/** It renders the new data up to three times, and the previous data twice. The comparison with earlier data counts once. */
+/**
+ * One attempt renders the new data up to three times and the previous data twice. Comparing with earlier data counts as one more.
+ */
 const rendersMax = 6;
-/** Besides the renders and the reloads, it runs `check` at most twice and `health` at most twice. */
+/** Besides the renders and the reloads, one attempt runs `check` at most twice and `health` at most twice. */
 const otherCommandsMax = 4;
 /** Time for writing the files of one attempt, and for ending a command that has exceeded its limit. */
 const overheadMs = 15_000;

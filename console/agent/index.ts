@@ -27,10 +27,10 @@ export class Agent {
   readonly #running: RunningRules;
   readonly #delivered: DeliveredRules;
 
-  /** Starts with the delivered rules that ran last. If they no longer pass, the local ones run, and the guard reports why. */
+  /** Starts with the delivered rules that ran last. If they fail verification, the local rules run, and the guard reports why. */
   static async open(site: SiteRules, options: AgentOptions): Promise<Agent> {
     const current = await startingRules(site, options.dataDirectory);
-    // A delivered rule may need a user that the machine has lost. That must not keep the agent from getting its correction.
+    // A delivered rule may name a user that no longer exists. Start with the local rules then, so that a correction can arrive.
     return tryOr(() => new Agent(site, options, current), undefined) ?? new Agent(site, options);
   }
 
@@ -45,11 +45,11 @@ export class Agent {
   attach(router: RouterClient): void {
     const { local, signers } = this.#site;
     const handleRules = () => router.onConfig(rulesType, this.#delivered.handlerOn(router));
-    // The rules come first, so that data which arrives together with its rule is not tried under the earlier one.
+    // Register the rules first, so that data which arrives together with its rule is not tried under the earlier rule.
     if (signers !== undefined) handleRules();
     this.#running.attach(router);
     if (signers !== undefined || Object.keys(local).length === 0) return;
-    // Without signers, the agent has no such program until there are rules to reject.
+    // Without signers, the handler is registered only once rules are delivered, in order to reject them.
     const look = (): void => {
       if (effectiveConfig(router.model, router.id, rulesType) === undefined) return;
       stopLooking();
@@ -59,7 +59,7 @@ export class Agent {
     look();
   }
 
-  /** The log may quote any program, so it passes the filters of all rules. */
+  /** The log may quote any program, so it goes through the filters of all rules. */
   inspect(recent: RecentLog): Inspection {
     const { programs } = this.#running;
     const log = recent.lines((lines) => programs.reduce((filtered, each) => each.withoutSecrets(filtered), lines));

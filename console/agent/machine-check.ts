@@ -33,8 +33,8 @@ export function checkFileRule(rule: string, { path, owner }: FileRule): Owner {
 }
 
 /**
- * Whoever writes a config must not reach the agent's own files, which decide what the agent runs. They also choose the names in
- * its folder, and must not reach another rule's folder.
+ * Refuses rules whose paths overlap the agent's own files, because the author of a config could then decide what the agent runs.
+ * That author also chooses the names in a rule's folder, so the folders of two rules must not overlap either.
  * @param own the agent's config file, signers, keys and data directory
  * @throws QuorateError `invalid-config`
  */

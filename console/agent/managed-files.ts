@@ -21,7 +21,7 @@ import { type Call, Program } from './program.js';
 import { mapValues } from './record/record.js';
 import { type ApplyRule, hashOfRule, scopeOf, typesOf } from './rules/rule.js';
 
-/** The unit opens a folder by mounting it, which does not outlast the folder. */
+/** The systemd unit makes a folder writable by mounting it, and the mount is lost if the folder is deleted. */
 const readOnlyRemedy = '; if the folder is new, run `quorate deploy router` on the site';
 
 export class ManagedFiles {
@@ -81,28 +81,31 @@ export class ManagedFiles {
     return { name: this.#context.name, hash: this.#hash, ...(this.isDelivered && { delivered: true }) };
   }
 
-  /** Whether the rule's `reload` has run in this process, with whatever result. */
+  /** Whether the rule's `reload` has run in this process, successfully or not. */
   get hasReloaded(): boolean {
     return this.#parts.commands.hasReloaded;
   }
 
   /** Makes the next call reload the program, also after a restart. */
-  oweReload(): Promise<void> {
+  markReloadDue(): Promise<void> {
     const { site } = this.#parts;
     return this.#inTurn(async () => site.loaded && site.save({ ...site.record, isReloadDue: true })).catch(
       () => undefined,
     );
   }
 
-  /** Loads the files that the program has already, to test a changed `reload`. */
+  /** Reloads the program with the files that it already has, to test a changed `reload`. */
   async reload(signal: AbortSignal): Promise<void> {
     const { site, program } = this.#parts;
-    await this.oweReload();
+    await this.markReloadDue();
     return this.#inTurn(async () => program.load(site.record.loaded ?? noConfig.key, 'kept', signal));
   }
 
-  /** Puts the originals back, whatever `onRemove` says. The rule's `reload` may be the reason for that. */
-  async giveBack(): Promise<void> {
+  /**
+   * Restores the originals, whatever `onRemove` says. A failing `reload` is only logged, because it may be why the rule is
+   * removed.
+   */
+  async restoreOriginals(): Promise<void> {
     await this.#inTurn(() => this.#release({ reason: 'revert', passed: [] }, true)).catch((error: unknown) =>
       this.#context.log('info', reasonOf(error), { type: this.#context.name }),
     );
@@ -113,7 +116,7 @@ export class ManagedFiles {
   }
 
   retry(): void {
-    this.#parts.program.doubt();
+    this.#parts.program.markInDoubt();
   }
 
   get hasOriginals(): boolean {
@@ -156,7 +159,7 @@ export class ManagedFiles {
         sets.every((each) => differingPaths(each, present).length === 0)
       )
         return;
-      // This hash is stored. With another form, a rendering that was given up would be tried again.
+      // This hash is stored, so its input must keep this form. Otherwise, a rendering that was given up would be tried again.
       const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({
         base64: access.root ? undefined : bytes?.toString('base64'),
         ...access,
@@ -169,7 +172,7 @@ export class ManagedFiles {
     return this.#parts.site.drift();
   }
 
-  /** Runs no command, and does not wait for one. */
+  /** Neither runs a command nor waits for a running one. */
   inspect(): InspectedProgram {
     const { site, commands } = this.#parts;
     return {
@@ -189,7 +192,7 @@ export class ManagedFiles {
     return this.#parts.site.keeper.takeCopies();
   }
 
-  /** Ends the management of the files. */
+  /** Restores the originals, and stops managing the files. */
   async #release({ reason, passed }: Pick<Call, 'reason' | 'passed'>, isFinal = false): Promise<void> {
     const { site, program } = this.#parts;
     const set = await site.originals(reason !== 'change');

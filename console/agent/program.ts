@@ -1,4 +1,4 @@
-/** Makes the program load the files of its rule, and keeps what the commands have shown about it. */
+/** Makes the program load the files of its rule, and tracks the program's condition from the results of the commands. */
 import { existsSync } from 'node:fs';
 import { type ApplyCall, StepError } from '../../messaging/clients/router/config/config-handler.js';
 import { reasonOf } from '../../messaging/files/text-file.js';
@@ -10,16 +10,16 @@ import type { SavedSet } from './record/record.js';
 export type Call = ApplyCall & { readonly signal: AbortSignal };
 
 type Condition =
-  /** As far as anything shows, it runs the loaded set. */
+  /** As far as the agent knows, the program runs the loaded set. */
   | { readonly name: 'loaded' }
-  /** After an operator's retry, or a reload without `render`: it may run something else. */
+  /** The program may run other files: an operator has asked for a retry, or the program was reloaded without `render`. */
   | { readonly name: 'in-doubt' }
   /** New files stay in place although their reload has failed, because the previous ones do not work either. */
   | { readonly name: 'down'; readonly error: Error }
-  /** Going back within a change has run out of time. The next call must not restart the program again. */
+  /** The reload timed out while a failed change was being reverted. The next call must not restart the program again. */
   | { readonly name: 'slow'; readonly key: string; readonly error: Error };
 
-/** The program just before a change. */
+/** The state of the program just before a change. */
 export interface Probe {
   /** Undefined if nothing can show whether the program runs. */
   readonly wasRunning: boolean | undefined;
@@ -51,11 +51,11 @@ export class Program {
   }
 
   /** Makes the next failed health check reload the program. */
-  doubt(): void {
+  markInDoubt(): void {
     if (this.#condition.name === 'loaded' && this.#site.record.loaded !== null) this.#condition = { name: 'in-doubt' };
   }
 
-  /** Throws the error of the last change if going back from it is known to be of no use. */
+  /** Refuses a revert that is known to be useless, by throwing the error of the last change again. */
   refuseReturn({ key, reason }: Call): void {
     const condition = this.#condition;
     if (condition.name === 'slow') this.#condition = loaded;
@@ -88,12 +88,12 @@ export class Program {
       return { wasRunning: health === null ? true : undefined, health };
     }
     if (!this.#isUnhealthy) return { wasRunning: true };
-    // A program that has started with the files that were left for it answers with their revision.
+    // A program that was down may since have started with the new files. Its health check then needs their revision.
     const wasDown = this.#condition.name === 'down';
     if (wasDown && (await succeeds(this.#commands.health({ signal, revision })))) return { wasRunning: true };
-    // Health fails both for a program that is down and for one whose backend is, but only the latter can reload.
+    // The health check fails both if the program is down and if its backend is. Only in the second case does a reload succeed.
     const wasRunning = await this.#reloadLoaded(signal);
-    // If the previous files have killed it again, only a second reload shows that.
+    // If the previous files have killed the program again, only a second reload shows that.
     return { wasRunning: wasRunning && wasDown ? await this.#reloadLoaded(signal) : wasRunning };
   }
 
@@ -109,8 +109,8 @@ export class Program {
   }
 
   /**
-   * Puts a saved set back. The signal aborts only `render`, so that a stopping agent leaves files that have worked.
-   * A `render` may write further files, so the last one before a reload has the data that is being loaded.
+   * Restores a saved set. The signal aborts only `render`, so that a stopping agent leaves files that have worked. A `render` may
+   * write further files, so the last `render` before a reload must get the data that is being loaded.
    */
   async restore(key: string, set: SavedSet, call: Pick<Call, 'reason'> & Partial<Call>) {
     const { signal, reason } = call;
@@ -123,12 +123,12 @@ export class Program {
       await site.returnTo(key, set, isReloadDue, reason === 'change' ? 'optional' : 'none');
       await this.load(key, verb);
     };
-    if (!site.record.isReloadDue && (isUntouched || !site.isOther(set))) {
+    if (!site.record.isReloadDue && (isUntouched || !site.needsLoading(set))) {
       if (!commands.hasRenderedLast(set.data, set.revision)) await commands.repeatRender(set, signal);
       return isUntouched ? undefined : load(false);
     }
-    if (await commands.repeatRender(set, commands.urgentLimit())) return load(true);
-    // The change may have broken what `render` needs. Load the saved files without it, and then try it again.
+    if (await commands.repeatRender(set, commands.revertRenderLimit())) return load(true);
+    // The change may have broken something that `render` needs. Load the saved files first, and then try `render` again.
     const first = load(true);
     await succeeds(first);
     if (await commands.repeatRender(set, signal)) return load(true);
@@ -136,7 +136,7 @@ export class Program {
     return first;
   }
 
-  /** Returns whether the program has taken the set. */
+  /** Restores a set, and returns whether the program has loaded it. */
   goBack(key: string, set: SavedSet, signal: AbortSignal): Promise<boolean> {
     return this.restore(key, set, { signal, reason: 'revert' }).then(
       () => true,
@@ -148,7 +148,10 @@ export class Program {
     );
   }
 
-  /** The program was down before the change, so whoever starts it should find the new files. Returns the rejection. */
+  /**
+   * Leaves the new files in place: the program was down before the change, and they may let it start. Returns the error with
+   * which the change is rejected.
+   */
   async leaveAsFix(set: SavedSet, cause: unknown, signal: AbortSignal): Promise<Error> {
     await this.#commands.repeatRender(set, signal);
     await this.#site.write(set);
@@ -157,18 +160,24 @@ export class Program {
     return error;
   }
 
-  /** Outside the window, a start of the agent must not reload a healthy program. Missing files return, as after a reboot. */
+  /**
+   * Whether hand edits stay for now, because an agent that starts outside the window must not reload a healthy program. If files
+   * are missing, as after a reboot, the set is restored anyway.
+   */
   async #keepsEdits({ reason, isOutsideWindow, signal }: Partial<Call>): Promise<boolean> {
     if (reason !== 'start' || !isOutsideWindow || signal === undefined) return false;
     const edited = this.#site.drift();
     return edited.length > 0 && edited.every((path) => existsSync(path)) && succeeds(this.health(signal));
   }
 
-  /** Whether the program takes its loaded set again. Undefined if that set is incomplete, so that a reload could do harm. */
+  /**
+   * Reloads the loaded set, and returns whether that worked. Returns undefined without a reload if the set cannot be rendered or
+   * written, because a reload could then do harm.
+   */
   async #reloadLoaded(signal: AbortSignal): Promise<boolean | undefined> {
     const set = this.#site.loaded;
     if (!(await this.#commands.repeatRender(set, signal))) return undefined;
-    // An edit by hand has passed no check, and must not be loaded.
+    // Overwrite any hand edit first. It has passed no check, and must not be loaded.
     if (!(await succeeds(this.#site.write(set)))) return undefined;
     this.#condition = loaded;
     return succeeds(this.#commands.reload({ signal, revision: set?.revision ?? '' }));

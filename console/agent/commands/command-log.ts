@@ -10,14 +10,14 @@ interface Run {
   readonly ended?: { readonly atMs: number; readonly ending: Ending; readonly output: string };
 }
 
-/** Filtering reads all files of the rule. The output of passed health checks gets at most this share of the time for it. */
+/** Filtering reads all files of the rule, so the output of passed health checks may take at most this share of the time. */
 const filterShareMax = 0.01;
 
 export class CommandLog {
   readonly #filter: (said: string) => string;
   readonly #now: () => number;
   readonly #runs = new Map<CommandName, Run>();
-  /** Most commands print the same text each time that they succeed. */
+  /** The last filtered output of each command. Most commands print the same text on every success, so it can be reused. */
   readonly #filtered = new Map<CommandName, { readonly said: string; readonly output: string }>();
   #health: { readonly isOk: boolean; readonly sinceMs: number } | undefined;
   #filtersHealthAtMs = 0;
@@ -29,12 +29,12 @@ export class CommandLog {
   }
 
   /**
-   * Returns the result with its output filtered.
+   * Runs a command, and returns its result with the output filtered.
    * @param command undefined for a run that an inspection does not show
    */
   async record(command: CommandName | undefined, run: () => Promise<ShellResult>): Promise<ShellResult> {
     const beganAtMs = this.#now();
-    // A health check runs every few seconds, so its last result stays until the next one.
+    // Health checks run every few seconds, so the last result stays visible while the next check is running.
     if (command !== undefined && (command !== 'health' || !this.#runs.has(command)))
       this.#runs.set(command, { beganAtMs });
     const result = await run();

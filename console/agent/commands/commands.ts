@@ -43,7 +43,7 @@ export interface FilesContext {
   readonly name: string;
   /** A private folder for the record, and for the files that `check` sees. */
   readonly folder: string;
-  /** The files and the folders that all rules name. */
+  /** The files and the folders that are named by any rule of the agent. */
   readonly ruleFiles?: readonly string[];
   readonly ruleFolders?: readonly string[];
   readonly log: RouterLog;
@@ -58,7 +58,7 @@ export interface RuleContext extends FilesContext {
   readonly env: NodeJS.ProcessEnv;
   /** Whether newer rules wait to replace this one. */
   readonly isOutdated?: (rule: ApplyRule) => boolean;
-  /** Where the record is, if that is not `folder`. */
+  /** The folder of the record. Default: `folder`. */
   readonly recordFolder?: string;
 }
 
@@ -70,12 +70,12 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
   readonly checkPaths?: ApplyRule['checkPaths'];
 }
 
-/** The least time that `render` gets while the program runs harmful files. */
-const urgentRenderMinMs = 3_000;
-const outdatedLookMs = 1_000;
+/** The minimum time limit for `render` while the program runs with harmful files. */
+const revertRenderMinMs = 3_000;
+const outdatedPollMs = 1_000;
 const slowReloadText = "; if the program needs longer, raise the rule's `timeout`";
 const holdsKey = (bytes: Buffer): boolean => isKeyInDer(bytes) || keysIn(bytes.toString('latin1')).size > 0;
-/** Leaves room for the words around the output, within the 256 characters of a reason. */
+/** Limit for the quoted output of a command. A reason has at most 256 characters, and needs room for its own words. */
 const saidCharactersMax = 170;
 
 export class CommandError extends StepError {
@@ -100,7 +100,7 @@ export class RuleCommands {
   /** The data and the revision of the last `render` of this process, if it was complete. */
   #lastInput: unknown;
   #lastRenderMs = 0;
-  /** What the last `render` got and has produced, complete or not. */
+  /** The input and the output of the last `render`, even if it did not finish. */
   #newest: Pick<Sources, 'data' | 'rendered'> = { data: undefined, rendered: {} };
 
   /** @throws QuorateError `invalid-config` */
@@ -140,7 +140,8 @@ export class RuleCommands {
   }
 
   /**
-   * Unless the rule sets them, a file keeps the mode and the owner of the first `earlier` set that has it, or else its last ones.
+   * Produces the rule's files from the data. Unless the rule sets a mode and an owner, a file takes them from the first `earlier`
+   * set that has the file, or else from the note that was made when the file was deleted.
    * @param earlier the present files, the loaded ones, and those of any further sets
    */
   async render(data: unknown, earlier: readonly (FileSet | undefined)[], call: Call): Promise<FileSet> {
@@ -179,28 +180,28 @@ export class RuleCommands {
     return { mode: mode ?? (held.mode ?? 0o644) & 0o777, uid: uid ?? held.uid ?? -1, gid: gid ?? held.gid ?? -1 };
   }
 
-  /** What the rule says about the mode and the owner of a file. */
+  /** The mode and the owner that the rule sets for a file, if any. */
   #ownAccess(path: string): Owner & Pick<FileRule, 'mode'> {
     return this.#files.find((each) => each.path === path) ?? { mode: this.#rule.folder?.mode, ...this.#folderOwner };
   }
 
-  /** A time limit for a `render` that may hang because of the very change that is being taken back. */
-  urgentLimit(): AbortSignal {
-    return abortAfter(Math.max(urgentRenderMinMs, 3 * this.#lastRenderMs));
+  /** A time limit for `render` during a revert, because the change that is being reverted may make `render` hang. */
+  revertRenderLimit(): AbortSignal {
+    return abortAfter(Math.max(revertRenderMinMs, 3 * this.#lastRenderMs));
   }
 
   hasRenderedLast(data: unknown, revision: string): boolean {
     return isDeepStrictEqual(this.#lastInput, [data, revision]);
   }
 
-  /** Renders a saved set only for the files that `render` writes itself. Returns false if that fails. */
+  /** Renders a saved set again, to restore any further files that `render` writes itself. Returns false if that fails. */
   async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<boolean> {
     return set?.data === undefined || succeeds(this.render(set.data, [set.files], { signal, revision: set.revision }));
   }
 
-  /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
-  async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
-    if (tryOr(() => this.#deliversOther(data, files), true)) return true;
+  /** Whether `data` is refused, or renders to something other than `files`. A timeout counts as no difference. */
+  async rendersDifferently(data: unknown, files: FileSet, call: Call): Promise<boolean> {
+    if (tryOr(() => this.#deliversDifferently(data, files), true)) return true;
     for (const { path, render, field } of this.#files) {
       if (
         field !== undefined &&
@@ -219,7 +220,7 @@ export class RuleCommands {
     return false;
   }
 
-  #deliversOther(data: unknown, files: FileSet): boolean {
+  #deliversDifferently(data: unknown, files: FileSet): boolean {
     const delivered = [...this.deliveryOf(data).files];
     const isOther = ([path, file]: readonly [string, DeliveredFile]): boolean =>
       file.type === 'link'
@@ -233,7 +234,7 @@ export class RuleCommands {
     return `${JSON.stringify(expandData(data, this.#blocks), null, indent)}\n`;
   }
 
-  /** The unchecked files stay out of the program's folder, where a restart would load them. */
+  /** Runs `check` on the new files. They stay out of the program's folder, where a restart would load them unchecked. */
   async check(files: FileSet, call: Call, layout: Layout): Promise<void> {
     const { check } = this.#rule;
     if (check === undefined) return;
@@ -254,11 +255,11 @@ export class RuleCommands {
     }
   }
 
-  /** The command that gives `check` the real paths; undefined if it gets copies. @throws StepError */
+  /** The `unshare` command that lets `check` see the real paths; undefined if `check` gets copies. @throws StepError */
   #namespace(): string | undefined {
     const { env, shell } = this.#context;
     const wanted = checkPathsOf(this.#rule);
-    // An agent with a shell of its own starts no real programs.
+    // A replaced shell, as in a simulation, means that no real program may be started.
     if (wanted === 'copies' || shell !== undefined) return undefined;
     const { unshare, problem } = findNamespace(env);
     if (problem !== undefined && wanted === 'real') throw new StepError(problem, 'check');
@@ -277,14 +278,14 @@ export class RuleCommands {
     for (const path of layout.emptyFolders) makeFolder(copyOf(path));
     const links: [target: string, path: string][] = [];
     for (const [path, version] of Object.entries(files)) {
-      // A file that the rule has dropped may lie elsewhere.
+      // A file that the rule has dropped may be outside the rule's directory.
       if (version === null || !isBelow(this.#directory, path)) continue;
       makeFolder(dirname(copyOf(path)));
       if (version.link === undefined)
         writeFileSync(copyOf(path), version.bytes ?? '', { mode: 0o600 | (version.mode & 0o100) });
       else links.push([version.link, copyOf(path)]);
     }
-    // Links come last, so that nothing is written through one.
+    // Links are created last, so that no file is written through a link.
     for (const [target, path] of links) symlinkSync(target, path);
     await this.#run('check', line, { ...call, file: copyOf(this.#firstPath), checkPaths: 'copies' });
   }
@@ -355,13 +356,19 @@ export class RuleCommands {
     );
   }
 
-  /** For text that the agent has worded. It names the agent's own files, which hold no secret of a program. */
+  /**
+   * Filters text that the agent has written itself. The files named in it are not read, because they are the agent's own, and
+   * hold no secret of a program.
+   */
   withoutSecrets(lines: readonly string[]): readonly string[] {
     const text = lines.map((line) => line.replaceAll('\n', ' ')).join('\n');
     return withoutPrivateText(text, this.#knownTexts('')).split('\n');
   }
 
-  /** Only one command runs at a time. One that hangs under a long `timeout` must not keep its own correction from the site. */
+  /**
+   * Aborts `work` if it has exceeded the default time limit and newer rules wait to replace this rule. Only one command runs at a
+   * time, so a command that hangs under a long `timeout` would otherwise block the rules that correct it.
+   */
   async #limited<Result>(
     durationMs: number,
     given: AbortSignal | undefined,
@@ -372,7 +379,7 @@ export class RuleCommands {
     const limit = new AbortController();
     const look = (): void => {
       if (isOutdated(this.#rule)) limit.abort();
-      else timer = setTimeout(look, outdatedLookMs);
+      else timer = setTimeout(look, outdatedPollMs);
     };
     let timer = setTimeout(look, defaultTimeoutMs);
     return work(AbortSignal.any([limit.signal, given ?? []].flat())).finally(() => clearTimeout(timer));
@@ -402,7 +409,7 @@ function endOf(text: string): string {
   return endsWithin(text.split('\n'), saidCharactersMax).join(' | ');
 }
 
-/** How a command has failed. Null if it has succeeded, and undefined if it could not be run. */
+/** Resolves to the way in which a command failed: null if it succeeded, and undefined if it could not be run. */
 export function endingOf(work: Promise<unknown>): Promise<Ending | null | undefined> {
   return work.then(
     () => null,

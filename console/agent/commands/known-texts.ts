@@ -1,4 +1,4 @@
-/** Reads the texts that the output of a rule's command could quote, and sorts them by who may read them. */
+/** Collects the texts that the output of a rule's command could quote, and divides them into public and private ones. */
 import { globSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { withMasks } from '../../../messaging/util/masks.js';
@@ -9,15 +9,15 @@ import { isBelow } from '../files/folder.js';
 import type { KnownTexts } from './private-text.js';
 
 export interface Sources {
-  /** The newest data of the rule, and the files that it gave, which may not be in place yet. */
+  /** The newest data of the rule, and the files rendered from it, which may not be installed yet. */
   readonly data: unknown;
   readonly rendered: FileSet;
   /** The files of all rules. */
   readonly paths: readonly string[];
   readonly commands: readonly string[];
-  /** Where relative paths begin. */
+  /** The folder against which relative paths are resolved. */
   readonly directory: string;
-  /** The agent's folder, whose copies are private whatever their originals are. */
+  /** The agent's own folder. It is not searched, because the copies in it are private even if their originals are public. */
   readonly ownFolder: string;
   /** Further secrets, such as those in the environment. */
   readonly secrets?: readonly string[];
@@ -37,16 +37,19 @@ export function isPrivateFile(path: string, mode: number): boolean {
   return (mode & 0o004) === 0 || isClosed(dirname(tryOr(() => realpathSync(path), resolve(path))));
 }
 
-/** A template's words explain an error. But operators cannot read a site's files, so a password stays one in a readable file. */
+/**
+ * Removes likely passwords from the text of a readable file or a script. The other words may be shown, because they explain an
+ * error. A password must stay hidden even in such a file, because operators have no access to a site's files.
+ */
 const withoutPasswords = (text: string): string =>
   /\s/.test(text.trim())
     ? withMasks(text).replaceAll(/\w{6,}/g, (word) => (/\d|[a-z]{16}/i.test(word) ? '' : word))
     : '';
 
-/** The label of a key is in every such file, and in the message about a key that does not fit. */
+/** A PEM label is no secret: every key file has one, and error messages about a wrong key quote it. */
 const pemLabels = /-----BEGIN [A-Z ]+-----/g;
 
-/** Follows the paths that the output, the commands and the files name, as a script or an `include` does. */
+/** Also reads the files that are named in the output, in the commands or in other files, such as scripts and includes. */
 export function knownTexts(said: string, sources: Sources): KnownTexts {
   const { data, rendered, paths, commands, directory, ownFolder, secrets = [] } = sources;
   const open = [textsOf(withMasks(data)), ...commands];
@@ -56,7 +59,7 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   const isOther = (path: string): boolean => !written.has(path) && !named.has(path) && !isBelow(ownFolder, path);
   const follow = (text: string): void => {
     const names = new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name));
-    // A relative path may begin at a folder that the same text names, as after `cd`.
+    // A path may be relative to a folder that the same text names, as after `cd`.
     const folders = [directory, '.', ...[...names].filter(isFolder).slice(0, foldersMax)];
     for (const name of names)
       for (const path of [...new Set(folders.map((folder) => resolve(folder, name)))].flatMap(matching)) {
@@ -64,10 +67,10 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
         if (isOther(path) && isReadable(path)) named.add(path);
       }
   };
-  // A file that `render` wrote may have a secret from a private file, so it never makes a text open.
+  // A rendered file may contain a secret from a private file, so its text never counts as public.
   const add = (path: string, mode: number, text: string): void => {
     const isPrivate = isPrivateFile(path, mode);
-    // A script has its own messages, and the names of the programs that it runs.
+    // Even a private script counts as public, because its messages and the programs that it runs appear in its output.
     const isScript = (mode & 0o100) !== 0 && text.startsWith('#!');
     if (isPrivate) hidden.push(text);
     if ((isScript || !isPrivate) && !written.has(path)) open.push(withoutPasswords(text));
@@ -85,19 +88,19 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   return { open: inBothCases([...open, ...written, ...named, ownFolder]), hidden: inBothCases(hidden) };
 }
 
-/** nginx, for one, quotes a name in lower case. */
+/** Some programs, such as nginx, quote names in lower case. */
 const inBothCases = (texts: readonly string[]): string =>
   texts.flatMap((text) => [text, text.toLowerCase()]).join('\n');
 
 const isFolder = (name: string): boolean => /^\/\w/.test(name) && tryOr(() => statSync(name).isDirectory(), false);
 
-/** Expands the pattern of an `include`. One that could search a whole disk is left out. */
+/** Expands the glob pattern of an `include`. A pattern that could search a whole disk is not expanded. */
 function matching(path: string): readonly string[] {
   const isPattern = /^\/[^*]+\/([^*]*\*(?!\*)){1,2}[^*]*$/.test(path) && !/^\/(proc|sys)\//.test(path);
   return isPattern ? tryOr(() => globSync(path), []) : [path];
 }
 
-/** The files of /proc and /sys have no size, and reading one may block. */
+/** Excludes the files of /proc and /sys, which have no real size, because reading them may block. */
 function isReadable(path: string): boolean {
   const found = tryOr(() => statSync(path, { throwIfNoEntry: false }), undefined);
   return found?.isFile() === true && found.size > 0 && found.size <= fileBytesMax && !path.startsWith('/sys/');

@@ -1,15 +1,15 @@
 /**
- * Keeps text that only a private file has out of the reason of a rejection, which every operator can read. Programs quote the
- * line that they cannot parse, and a password may be on it. Pure.
+ * Hides text from private files in the reason of a rejection, which every operator can read. Programs quote the line that they
+ * cannot parse, and that line may contain a password. Pure.
  */
 
 export interface KnownTexts {
-  /** What every user of the site, or every operator, can read anyway. */
+  /** Text that every user of the site, or every operator, can read anyway. */
   readonly open: string;
   readonly hidden: string;
 }
 
-/** Shorter words are in almost any message, and tell next to nothing. */
+/** Shorter words occur in almost any message, and reveal next to nothing. */
 const lengthMin = 4;
 /** A longer word may be cut, or joined to other text, so it is compared in pieces of this length. */
 const pieceLength = 8;
@@ -29,7 +29,7 @@ export function withoutPrivateText(said: string, { open, hidden }: KnownTexts): 
     if (each.length >= pieceLength) return piecesOf(each, pieceLength).some(isPrivate);
     return hiddenWords.has(each) || ((isJoined || !/^\p{Ll}+$/u.test(each)) && isPrivate(each));
   };
-  // A password may have punctuation, so everything between two harmless words is hidden together.
+  // A password may contain punctuation, so everything between two harmless words is hidden as a whole.
   const shown = (part: string): string => {
     const [, before, core = '', after] = edges.exec(part) ?? [];
     const isSecret = (core.match(word) ?? []).length > 0 || piecesOf(core, lengthMin).some(isPrivate);

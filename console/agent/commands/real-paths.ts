@@ -1,6 +1,7 @@
 /**
- * Lets `check` see new files under their real paths, in a private mount namespace. A folder that gains or loses an entry is
- * covered by a stand-in, in which each other entry is a mount of the real one. The program sees no change.
+ * Lets `check` see new files under their real paths, in a private mount namespace. If a folder gains or loses an entry, a
+ * stand-in folder is mounted over it, and each unchanged entry is bind-mounted into the stand-in. The running program sees no
+ * change.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -31,17 +32,17 @@ type Namespace =
   | { readonly unshare?: undefined; readonly problem: string };
 
 const probeMaxMs = 10_000;
-/** The time of `mount -a` grows with the square of its entries, so further small files are copied. */
+/** The time of `mount -a` grows with the square of its entries, so after this many mounts, small files are copied instead. */
 const mountsBeforeCopies = 200;
 const copiedBytesMax = 64 * 1024;
-/** The first needs `CAP_SYS_ADMIN`, and the second a user namespace. */
+/** The first command needs `CAP_SYS_ADMIN`, and the second needs user namespaces. */
 const commands = ['unshare --mount', 'unshare --mount --map-current-user --keep-caps'];
 
 const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 /**
- * The command that begins a mount namespace on this machine, or why there is none, with the way out.
- * @param user another user than this process
+ * Finds the command that creates a mount namespace on this machine. If none works, returns the problem and its remedy.
+ * @param user the user to test as, if not the user of this process
  */
 export function findNamespace(env: NodeJS.ProcessEnv, user: { uid?: number; gid?: number } = {}): Namespace {
   let cause: string | undefined;
@@ -59,14 +60,14 @@ export function findNamespace(env: NodeJS.ProcessEnv, user: { uid?: number; gid?
   return { problem: `check needs a mount namespace (${cause}); allow that, or set \`checkPaths: copies\` in the rule` };
 }
 
-/** Prepares the stand-ins in the empty folder `work`. Returns a command line that runs `check` among them. */
+/** Prepares the stand-ins in the empty folder `work`. Returns a command line that mounts them and runs `check`. */
 export function withRealPaths(
   check: string,
   files: FileSet,
   { work, layout, unshare }: { readonly work: string; readonly layout: Layout; readonly unshare: string },
 ): string {
   const roots = new Map<string, string>();
-  // A link within a folder is never followed.
+  // Links below a rule's folder are never followed, so only the folder itself is resolved.
   const placeOf = (path: string): { readonly real: string; readonly top: string } => {
     const root = layout.rootOf(path);
     const top = cached(roots, root ?? path, () => realPathOf(root ?? path));
@@ -74,7 +75,7 @@ export function withRealPaths(
   };
   const changes = new Map(Object.entries(files).map(([path, version]) => [placeOf(path).real, version]));
   const tops = new Map([...Object.keys(files), ...layout.emptyFolders].map((path) => [placeOf(path).top, path]));
-  // Only the stand-in of its folder can hide a file.
+  // To hide a deleted file, its whole folder must be covered by a stand-in.
   const coverOf = (top: string): string => nearestExisting(changes.get(top) === null ? dirname(top) : top);
   const covered = [...new Set([...tops.keys()].map(coverOf))];
   if (covered.includes(sep))
@@ -95,7 +96,10 @@ export function withRealPaths(
   return `exec ${unshare} /bin/sh -e ${quoted(script)} ${quoted(check)}`;
 }
 
-/** `mount -a` of BusyBox skips a target that is a mount point already, so each cover has its own command, and is verified. */
+/**
+ * BusyBox's `mount -a` skips a target that is already a mount point, so each stand-in is mounted by a command of its own, and the
+ * result is verified.
+ */
 function mountScript(table: string | undefined, covers: readonly Mount[]): string {
   const lines = covers.flatMap(([source, target]) => [
     `mount -n --rbind ${quoted(source)} ${quoted(target)}`,
@@ -110,9 +114,9 @@ class StandIns {
   readonly mounts: Mount[] = [];
   readonly #changes: Changes;
   readonly #made: ReadonlySet<string>;
-  /** For each folder, the names that lead to a change. */
+  /** For each folder, the names of the entries that change or contain a change. */
   readonly #changed = new Map<string, Set<string>>();
-  /** The folders below which a file will exist. */
+  /** The folders that must exist after the change. */
   readonly #needed: Set<string>;
   readonly #folderAccess: Layout['folderAccess'];
 
@@ -129,8 +133,8 @@ class StandIns {
   }
 
   /**
-   * Creates at `place` what `path` will be after the change, and returns `place`.
-   * @param group the group that a new entry inherits. The shipped unit forbids the setgid bit, so no stand-in has it.
+   * Builds at `place` the state that `path` will have after the change, and returns `place`.
+   * @param group the group that a new entry inherits. It is set explicitly, because the shipped unit forbids the setgid bit.
    */
   of(path: string, place: string, { exists = true, group = -1 } = {}): string {
     const version = this.#changes.get(path);
@@ -155,7 +159,7 @@ class StandIns {
     return place;
   }
 
-  /** Shows an entry that the change leaves as it is. */
+  /** Mounts or copies an unchanged entry into the stand-in. */
   #show(path: string, place: string, entry: Stats): void {
     const isCopied = this.mounts.length >= mountsBeforeCopies && entry.isFile() && entry.size <= copiedBytesMax;
     const file = isCopied ? tryOr(() => readEntry(path), null) : null;

@@ -44,7 +44,7 @@ const maskedBytesMax = 128 * 1024;
 const terminateMaxMs = 1_000;
 /** How long to wait for the end of the output after the shell has exited. A daemon can hold the streams open for ever. */
 const drainMaxMs = 250;
-/** If the output stays open for this long after the shell has exited, another process holds it. */
+/** If the output stays open for this long after the shell has exited, another process is holding it open. */
 const exitMaxMs = 50;
 
 export async function runShell(line: string, options: ShellOptions): Promise<ShellResult> {
@@ -60,7 +60,7 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   child.stdin.on('error', () => undefined).end(input);
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
-  // If this process was busy, the timer fires before the output that is waiting has been read.
+  // Wait one more turn: if this process was busy, the timer fires before the pending output has been read.
   const closedWithin = (waitMs: number) =>
     Promise.race([closed.then(() => true), sleep(waitMs, undefined, { ref: false }).then(() => nextTurn(false))]);
   const stop = Promise.withResolvers<Ending>();
@@ -86,13 +86,13 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   const keepsChildren = mayStartDaemon && stoppedFor === undefined;
   if (!keepsChildren) {
     signalGroup(child.pid, 'SIGKILL');
-    // The search of the session reads all of /proc, so it needs a sign that something is left.
+    // Searching the session reads all of /proc, so do it only if a process may be left.
     if (stoppedFor !== undefined || !(await closedWithin(exitMaxMs))) signalSession(child, 'SIGKILL');
   }
   await closedWithin(drainMaxMs);
   release(child, keepsChildren);
 
-  // The output of a command with input is the file, which may hold secrets.
+  // The standard output of a command with input is the rendered file, which may hold secrets, so it is left out.
   const said = endsOf(input === undefined ? [errors, output] : [errors]);
   if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes(), said };
   const ending: Ending =
@@ -139,7 +139,7 @@ function signalSession({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   for (const group of new Set([pid, ...groupsIn(pid)])) signalGroup(group, signal);
 }
 
-/** This fails if the group has ended, or only processes of another user are left in it. */
+/** Errors are ignored: the group may have ended, or may have only processes of another user left. */
 function signalGroup(group: number | undefined, signal: NodeJS.Signals): void {
   if (group !== undefined) ignoringErrors(() => process.kill(-group, signal));
 }

@@ -1,6 +1,6 @@
 /**
- * The handler of the config that delivers rules. To the guard, the rules are a program like any other. Applying them verifies
- * and exchanges them, and they are healthy while they have harmed no program.
+ * The handler of the config that delivers rules. The guard treats the rules like any other program: applying the config verifies
+ * the rules and replaces the running ones, and the rules are healthy as long as they have harmed no program.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -19,32 +19,32 @@ import type { JsonMap } from '../../../messaging/wire/kinds/document.js';
 import { type ApplyRule, typesOf } from '../rules/rule.js';
 import { signedRulesIn } from '../rules/rules-config.js';
 import { ruleChanges } from './rule-changes.js';
-import { chargedIn, harmIn, type RulesTrial, trialOf, type WatchedProgram } from './rules-probation.js';
+import { firstHarm, type RulesTrial, trialOf, typesChargedToRules, type WatchedProgram } from './rules-probation.js';
 import {
   idOfRules,
+  noSignersError,
   type RulesRecord,
   readRulesRecord,
   ruleSetOf,
   type SiteRules,
   type Verified,
-  withoutSigners,
   withRunning,
   writeRulesRecord,
 } from './rules-record.js';
 import type { AgentOptions, RuleSet, RunningRules } from './running-rules.js';
 
-/** Lasts for a probation. If the rules fail, it lasts for as long as the model asks for them. */
+/** The observation of new rules. It lasts for their probation or, if they fail, for as long as the model asks for them. */
 interface Watch {
   readonly trial: RulesTrial;
   /** The key of the config's data. */
   readonly key: string;
-  /** By type, the key of the data that its program had when it was first seen under the rules. */
+  /** For each config type, the key of the data that its program had when it was first seen under the rules. */
   readonly data: Map<string, string>;
-  /** The harm at which the exchange has ended. */
+  /** The harm that stopped the exchange of the rules, if any. */
   readonly failure?: string | undefined;
 }
 
-/** Each command of each rule has a limit of its own. */
+/** Practically unlimited, because each command of each rule has a time limit of its own. */
 const applyTimeoutMs = 24 * 3_600_000;
 
 const patienceMs = 2_000;
@@ -55,10 +55,13 @@ export class DeliveredRules {
   readonly #options: AgentOptions;
   #record: RulesRecord;
   #current: Verified;
-  /** Going back must not depend on a program that the failed rules may have broken. */
+  /** The previous rules. A revert reuses them without verifying, because the failed rules may have broken `ssh-keygen`. */
   #earlier: Verified | undefined;
   #watch: Watch | undefined;
-  /** Outlasts its probation, because a rollout may watch for longer. `isLoading` until the exchange has ended. */
+  /**
+   * The last watch, kept after its probation because a rollout may observe the site for longer. `isLoading` is set until the
+   * exchange has ended.
+   */
   #lastWatch: (Watch & { readonly isLoading?: true }) | undefined;
   #blocks: Blocks = noBlocks;
   #waiting: NodeJS.Timeout | undefined;
@@ -112,20 +115,24 @@ export class DeliveredRules {
     };
   }
 
-  /** Rules that do not get their turn soon end the commands of those that they replace. @param data undefined if none wait */
+  /**
+   * Announces rules that are waiting to be applied. If they still wait after `patienceMs`, the long-running commands of the rules
+   * that they replace are aborted.
+   * @param data undefined if no rules are waiting
+   */
   #expect(data: JsonMap | null | undefined): void {
     clearTimeout(this.#waiting);
     this.#waiting = undefined;
-    if (data === undefined) return this.#running.makeWayFor(undefined);
+    if (data === undefined) return this.#running.noteWaitingRules(undefined);
     const makeWay = async (): Promise<void> => {
       const { rules } = await ruleSetOf(
         this.#site,
         data === null ? undefined : signedRulesIn(data, this.#blocks),
         this.#record,
       );
-      if (this.#waiting === waiting) this.#running.makeWayFor(rules);
+      if (this.#waiting === waiting) this.#running.noteWaitingRules(rules);
     };
-    // Rules that do not pass are rejected when their turn comes.
+    // Errors are ignored here, because invalid rules are rejected when they are applied.
     const waiting = setTimeout(() => void makeWay().catch(() => undefined), patienceMs).unref();
     this.#waiting = waiting;
   }
@@ -137,7 +144,7 @@ export class DeliveredRules {
     router: Pick<RouterClient, 'id' | 'model'>,
   ) {
     const { reason, signal } = call;
-    if (data !== undefined && this.#site.signers === undefined) throw withoutSigners();
+    if (data !== undefined && this.#site.signers === undefined) throw noSignersError();
     const signed = data && signedRulesIn(data, this.#blocks);
     const id = signed && idOfRules(signed);
     const known = [this.#current, reason === 'revert' ? this.#earlier : undefined].find(
@@ -185,21 +192,21 @@ export class DeliveredRules {
     if (!isRunning && watch?.key !== dataKeyOf(programs.stateOf(rulesType)?.wanted?.key ?? '')) this.#watch = undefined;
     if (watch === undefined || this.#watch === undefined || watch.trial.changed.length === 0) return;
     const harm =
-      (isRunning ? watch.failure : undefined) ?? harmIn(watch.trial, this.#withSameData(watch, programs), isRunning);
+      (isRunning ? watch.failure : undefined) ?? firstHarm(watch.trial, this.#withSameData(watch, programs), isRunning);
     if (harm !== undefined) throw new Error(harm);
   }
 
-  /** A refusal by `render` or `check` may still end when another program has written its files. */
+  /** A refusal by `render` or `check` is no harm yet, because it may end once another program's files are written. */
   #harmDuringExchange(trial: RulesTrial, type: string, programs: Programs): string | undefined {
     const own = this.#watched(programs).filter(({ types }) => types.includes(type));
-    return harmIn(trial, own, programs.stateOf(type)?.isRefusalHarmless === false);
+    return firstHarm(trial, own, programs.stateOf(type)?.isRefusalHarmless === false);
   }
 
   #chargedTypes(programs: Programs): readonly string[] {
     const watch = this.#lastWatch;
     if (watch === undefined) return [];
     const { trial, isLoading = false } = watch;
-    return chargedIn(trial, this.#withSameData(watch, programs), isLoading || trial.id === this.#current.id);
+    return typesChargedToRules(trial, this.#withSameData(watch, programs), isLoading || trial.id === this.#current.id);
   }
 
   #withSameData(watch: Watch, programs: Programs): readonly WatchedProgram[] {
@@ -218,7 +225,9 @@ export class DeliveredRules {
     return trial !== undefined && trial.id === this.#current.id ? trial.changed : [];
   }
 
-  /** A full disk must not prevent the return to earlier rules. The guard has its own copy of them. */
+  /**
+   * Only logs a failure, because a full disk must not prevent the return to earlier rules. The guard has its own copy of them.
+   */
   async #save(record: RulesRecord): Promise<void> {
     if (isDeepStrictEqual(record, this.#record)) return;
     const { dataDirectory, log } = this.#options;

@@ -10,7 +10,10 @@ import { type ApplyRules, scopeOf } from '../rules/rule.js';
 import { followRename } from './handover.js';
 import { leftBehind } from './left-behind.js';
 
-/** The originals of a rule that is gone become ordinary files, which the log names. Its other files stay. Never rejects. */
+/**
+ * Saves the originals of each removed rule as ordinary files, and logs their paths. The files that the rule has written stay in
+ * place. Never rejects.
+ */
 export async function tidyFormerRules(
   rules: ApplyRules,
   { dataDirectory, log }: Pick<RuleContext, 'log'> & { readonly dataDirectory: string },

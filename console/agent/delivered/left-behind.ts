@@ -7,7 +7,7 @@ import { SiteFiles } from '../files/site-files.js';
 import { type ApplyRules, claimsOf, scopeOf } from '../rules/rule.js';
 
 export interface LeftBehind {
-  /** One for each file that stays. The program may still load it. */
+  /** One sentence for each file that stays on the disk, where the program may still load it. */
   readonly sentences: readonly string[];
   /** The folders of the files that a rule has dropped, and that the agent has yet to remove or may have to bring back. */
   readonly folders: readonly string[];

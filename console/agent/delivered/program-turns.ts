@@ -1,4 +1,4 @@
-/** The order in which the programs of changed rules take their data. A broken program never waits for the others. */
+/** The order in which the programs of changed rules get their data. A broken program never waits for the others. */
 import type { Programs } from '../../../messaging/clients/router/config/config-handler.js';
 import { reasonOf } from '../../../messaging/files/text-file.js';
 import type { ManagedFiles } from '../managed-files.js';
@@ -7,9 +7,9 @@ export interface Turn {
   /** The first type of the rule. */
   readonly type: string;
   readonly files: ManagedFiles;
-  /** Whether its `reload` must run even if its files stay the same. */
+  /** Whether the rule's `reload` has changed, so that it must run even if the files stay the same. */
   readonly isReloadChanged: boolean;
-  /** For a return: whether it begins with the data that it had before the failed rules. */
+  /** When going back: whether the program starts with the data that it had before the failed rules. */
   readonly hasCheckpoint: boolean;
 }
 
@@ -24,7 +24,7 @@ interface Call {
 }
 
 /**
- * Ends at the first harm, and returns it.
+ * Applies the data of each program in turn. Stops at the first harm, and returns it.
  * @param harmOf says how the rules have harmed the program of this type
  */
 export async function tryPrograms(
@@ -37,7 +37,7 @@ export async function tryPrograms(
     const reason = harmOf(type);
     if (reason !== undefined) return { type, reason };
   }
-  // A program may have missed a file of a later one.
+  // Settle all programs again, because one of them may have lacked a file that a later one has written.
   await programs.settle(
     turns.map(({ type }) => type),
     signal,
@@ -54,8 +54,9 @@ export async function tryPrograms(
 }
 
 /**
- * Data that has come with the failed rules can wait until their rejection is reported.
- * @param harmed the types of the programs that go first
+ * Restores the programs under the earlier rules. It does not wait for data that came with the failed rules, so that their
+ * rejection is reported first.
+ * @param harmed the types of the programs that are restored first
  */
 export async function restorePrograms(
   turns: readonly Turn[],

@@ -6,20 +6,20 @@ import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, pathsOf, typesOf
 interface StartingRule {
   readonly name: string;
   readonly rule: ApplyRule;
-  /** The present rule whose type or name it takes over. */
+  /** The name of the present rule whose type or name this rule takes over. */
   readonly former: string | undefined;
-  /** The present rules that have run its program so far: the former one, and those whose files it takes over. */
+  /** The present rules that have managed this rule's program so far: `former`, and those whose files this rule takes over. */
   readonly predecessors: readonly string[];
 }
 
 export interface RuleChanges {
   /** The rules that are new or changed. */
   readonly starting: readonly StartingRule[];
-  /** The new rules that take over nothing of a present one. */
+  /** The new rules that take over no name, type or file of a present rule. */
   readonly added: readonly string[];
   /** The present rules whose name, types or files go to another rule. */
   readonly replaced: readonly string[];
-  /** The present rules whose program no rule has any more. */
+  /** The present rules that end without a successor. */
   readonly leaving: readonly string[];
 }
 
@@ -28,7 +28,7 @@ const shareType = (one: ApplyRule, other: ApplyRule): boolean =>
 const shareFile = (one: ApplyRule, other: ApplyRule): boolean =>
   pathsOf(one).some((a) => pathsOf(other).some((b) => overlaps(a, b)));
 
-/** The data of a folder may not name the files of other rules. */
+/** The files in a rule's folder that rules name explicitly. The folder's data may not contain them. */
 const claimedIn = ({ folder }: ApplyRule, rules: ApplyRules): ReadonlySet<string> =>
   new Set(folder && claimsOf(rules).ruleFiles.filter((path) => isBelow(folder.path, path)));
 
@@ -56,10 +56,10 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
 }
 
 /**
- * Names a new rule that would take files away from a running program, because it takes them over and has no config for them.
- * That is what a slip in a name or a type does, also in one of several types.
+ * Describes the first new rule that takes over the files of a running program but has no config for them, so that the program
+ * would lose its files. The usual cause is a typo in the rule's name or in one of its types.
  */
-export function orphanedBy(
+export function missingConfigProblem(
   present: ApplyRules,
   next: ApplyRules,
   hasConfig: (type: string) => boolean,
@@ -86,10 +86,10 @@ export function orphanedBy(
 }
 
 /**
- * Names a rule that changes both its name and its files. Only a rule that keeps its name takes its former files away, so the
- * program would go on with those, and pass its health check, while its data goes elsewhere.
+ * Describes the first rule that changes both its name and its files. A rule removes its former files only if it keeps its name.
+ * The program would therefore keep running on the old files, and pass its health check, while its data goes elsewhere.
  */
-export function strandedBy(
+export function renameAndMoveProblem(
   present: ApplyRules,
   next: ApplyRules,
   hasConfig: (type: string) => boolean,

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { ProgramState } from '../../../messaging/clients/router/config/config-handler.js';
 
-/** The programs when the rules arrived, each named by its config types. */
+/** The state of the programs when the rules arrived. Each list has config types. */
 export const rulesTrialSchema = z.object({
   /** Identifies the rules. */
   id: z.string(),
@@ -24,13 +24,14 @@ interface Arrival {
   readonly programs: readonly WatchedProgram[];
   /** Whether a rollout is testing the rules on this site. */
   readonly isStaged: boolean;
-  /** The last trial, of whichever rules. */
+  /** The previous trial, which may be of other rules. */
   readonly last: RulesTrial | undefined;
 }
 
 /**
- * A fault from before the rules is no harm. A new site has nothing to go back to, so one program that cannot start must not keep
- * the rules from its others. A further attempt cannot plead the harm that an earlier one has left.
+ * Starts a trial, and notes the faults that do not count against the rules: those that the programs already have. On a new site,
+ * all changed programs are excused, because there is nothing to go back to, and one program that cannot start must not block the
+ * rules for the others. A retry of the same rules is not excused for a program that an earlier attempt made unhealthy.
  */
 export function trialOf({ id, changed, programs, isStaged, last }: Arrival): RulesTrial {
   const isNewSite = !isStaged && !programs.some(({ isRunningConfig }) => isRunningConfig);
@@ -47,11 +48,15 @@ export function trialOf({ id, changed, programs, isStaged, last }: Arrival): Rul
 }
 
 /**
- * Names the first program that the rules have harmed.
- * @param programs those that have got no other data since, which would be the likelier cause
- * @param isRunning false after the agent has gone back, when only the health shows whether that has helped
+ * Describes the first harm that the rules have done to a program.
+ * @param programs the programs whose data has not changed since, because new data would be the likelier cause
+ * @param isRunning false after the agent has gone back. Then only health counts, which shows whether going back has helped.
  */
-export function harmIn(trial: RulesTrial, programs: readonly WatchedProgram[], isRunning: boolean): string | undefined {
+export function firstHarm(
+  trial: RulesTrial,
+  programs: readonly WatchedProgram[],
+  isRunning: boolean,
+): string | undefined {
   const harms = programs.flatMap(({ name, types, hasConfig, health, refusal }) => {
     const isAmong = (listed: readonly string[]): boolean => types.some((type) => listed.includes(type));
     if (hasConfig !== true) return [];
@@ -63,11 +68,15 @@ export function harmIn(trial: RulesTrial, programs: readonly WatchedProgram[], i
 }
 
 /**
- * The changed programs whose trouble counts against the rules rather than against their data, because the rules are newer.
- * @param programs those that have got no other data since
- * @param isRunning false after the agent has gone back, when only a program that has yet to recover counts
+ * The types of the changed programs whose failures are blamed on the rules, because the rules are newer than the data.
+ * @param programs the programs whose data has not changed since
+ * @param isRunning false after the agent has gone back. Then only a program that has not yet recovered counts.
  */
-export function chargedIn(trial: RulesTrial, programs: readonly WatchedProgram[], isRunning: boolean): string[] {
+export function typesChargedToRules(
+  trial: RulesTrial,
+  programs: readonly WatchedProgram[],
+  isRunning: boolean,
+): string[] {
   return programs
     .filter(({ health, refusal }) => isRunning || (health?.healthy === false && refusal === undefined))
     .flatMap(({ types }) => types)

@@ -1,4 +1,4 @@
-/** What an agent remembers of delivered rules, so that it starts with them before it has a model. */
+/** The agent's record of delivered rules, which lets it start with them before it has a model. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,9 +16,9 @@ import { rulesTrialSchema } from './rules-probation.js';
 import type { RuleSet } from './running-rules.js';
 
 const recordSchema = z.object({
-  /** The rules are in base64, because the signature is of their bytes. */
+  /** The rules are stored in base64, because the signature covers their exact bytes. */
   running: z.object({ rules: z.base64(), signature: z.string() }).optional(),
-  /** When the site has accepted each of its last rules, oldest first. */
+  /** The most recent sets of rules, each with the time at which the site first accepted it. Oldest first. */
   accepted: z.array(z.object({ id: z.string(), at: z.number() })),
   trial: rulesTrialSchema.optional(),
   /** The rules that have written their first files in that trial. */
@@ -26,7 +26,7 @@ const recordSchema = z.object({
 });
 export type RulesRecord = Readonly<z.infer<typeof recordSchema>>;
 
-/** What the owner of a site has decided. */
+/** The settings that the owner of a site has made locally. */
 export interface SiteRules {
   readonly local: ApplyRules;
   /** The file of the allowed signers. */
@@ -46,7 +46,7 @@ export const localSetOf = ({ local }: SiteRules): RuleSet => ({ rules: local, de
 const acceptedMax = 16;
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'quorate-rules.json');
 
-/** Without the record, the guard's own copy of the rules is verified as of now. */
+/** A missing or damaged record counts as empty. The guard's own copy of the rules is then verified against the current time. */
 export function readRulesRecord(dataDirectory: string): RulesRecord {
   const text = tryOr(() => readFileSync(fileIn(dataDirectory), 'utf8'), '');
   return recordSchema.safeParse(parseOrUndefined(text)).data ?? { accepted: [] };
@@ -70,7 +70,8 @@ export function withRunning(record: RulesRecord, signed: SignedRules | undefined
 }
 
 /**
- * The only way from delivered bytes to rules that run. Rules that the site has accepted before are verified as of that time.
+ * Verifies and parses delivered rules, and merges them with the local ones. No delivered rule runs without passing through here.
+ * The signature of rules that the site has accepted before is verified as of that time.
  * @throws QuorateError
  */
 export async function ruleSetOf(
@@ -79,7 +80,7 @@ export async function ruleSetOf(
   record: RulesRecord,
 ): Promise<RuleSet> {
   if (signed === undefined) return localSetOf(site);
-  if (site.signers === undefined) throw withoutSigners();
+  if (site.signers === undefined) throw noSignersError();
   const id = idOfRules(signed);
   await verifySignature(signed, site.signers, record.accepted.find((each) => each.id === id)?.at);
   const delivered = parseRules(signed.rules);
@@ -96,7 +97,7 @@ export async function ruleSetOf(
   return { rules, delivered: Object.keys(delivered) };
 }
 
-/** The delivered rules that ran last. If they no longer pass, only the local ones run, and `problem` says why. */
+/** The delivered rules that ran last. If they no longer pass verification, only the local rules run, and `problem` says why. */
 export async function startingRules(
   site: SiteRules,
   dataDirectory: string,
@@ -109,7 +110,7 @@ export async function startingRules(
   );
 }
 
-export const withoutSigners = (): QuorateError =>
+export const noSignersError = (): QuorateError =>
   new QuorateError(
     'check-failed',
     'this site runs no delivered rules, because it has no `router.ruleSigners`',

@@ -1,4 +1,4 @@
-/** The rules that an agent runs, and their exchange without a restart. Each rule's program has a handler and a guard of its own. */
+/** Runs the rules of an agent, and replaces them without a restart. Each rule's program has a handler and a guard of its own. */
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -20,7 +20,7 @@ import { mapValues, readRecord } from '../record/record.js';
 import { type ApplyRule, type ApplyRules, claimsOf, hashOfRule, scopeOf, typesOf } from '../rules/rule.js';
 import { tidyFormerRules } from './former-rules.js';
 import { type Harm, restorePrograms, tryPrograms } from './program-turns.js';
-import { orphanedBy, ruleChanges, strandedBy } from './rule-changes.js';
+import { missingConfigProblem, renameAndMoveProblem, ruleChanges } from './rule-changes.js';
 
 export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
@@ -39,14 +39,14 @@ interface Exchange {
   readonly isReturn: boolean;
   /** Present if the new rules are on probation. Says how they have harmed the program of this type. */
   readonly harmOf: ((type: string) => string | undefined) | undefined;
-  /** For a return: the rules that give their files back, because they have come with the failed ones. */
+  /** When going back: the rules that restore their originals, because the failed rules had added them. */
   readonly released: readonly string[];
   readonly hasConfig: (rule: ApplyRule) => boolean;
-  /** For a return: whether the program of this type still has the data with which the last exchange has left it. */
+  /** When going back: whether the program of this type still has the data that it had after the last exchange. */
   readonly hasSameData: (type: string) => boolean;
 }
 
-/** What a return needs to know about the last exchange. */
+/** The state before the last exchange, which is needed to go back. */
 interface WayBack {
   readonly rules: ApplyRules;
   /** By the name of the earlier rule. */
@@ -63,10 +63,10 @@ export class RunningRules {
     ruleFolders: [],
   };
   readonly #managed = new Map<string, ManagedFiles>();
-  /** Rules that have left with the last exchange, and may still follow the removal of their config. */
+  /** Rules that the last exchange has removed. They may still have to handle the removal of their config. */
   #retired: readonly ManagedFiles[] = [];
   #wayBack: WayBack | undefined;
-  /** The harm at which the last exchange has ended. */
+  /** The harm that stopped the last exchange, if any. */
   #harm: Harm | undefined;
   /** The hashes of newer rules that wait for a command to end. */
   #awaited: ReadonlySet<string> | undefined;
@@ -102,7 +102,7 @@ export class RunningRules {
       const { types } = files.rule;
       if (typeof types === 'string') router.onConfig(types, handlerFor(files));
       else router.onConfig(types, handlerFor(files));
-      // A failure recurs in the first call of the handler, which reports it.
+      // The same failure occurs again in the first call of the handler, which reports it.
       files.open().catch(() => undefined);
     }
   }
@@ -113,15 +113,15 @@ export class RunningRules {
     for (const files of [...this.#managed.values(), ...this.#retired]) await files.idle();
   }
 
-  /** While other rules wait, the commands of those that they replace get no more than the default time. */
-  makeWayFor(next: ApplyRules | undefined): void {
+  /** While the `next` rules are waiting, the commands of the rules that they replace get at most the default time limit. */
+  noteWaitingRules(next: ApplyRules | undefined): void {
     this.#awaited = next && new Set(Object.values(next).map(hashOfRule));
   }
 
   readonly #isOutdated = (rule: ApplyRule): boolean =>
     this.#outdated.has(rule) || this.#awaited?.has(hashOfRule(rule)) === false;
 
-  /** The rules among these that would write their first files. */
+  /** The names of the new rules in `next` that would write their first files. */
   async addedBy(next: ApplyRules): Promise<readonly string[]> {
     const { added } = ruleChanges(this.rules, next);
     const records = await Promise.all(added.map((name) => readRecord(this.#contextOf(name).folder, [])));
@@ -139,7 +139,7 @@ export class RunningRules {
     call: { blocks: Blocks; signal: AbortSignal },
   ) {
     const hasConfig = (types: string): boolean => dataOf({ types }) !== null;
-    const slip = orphanedBy(this.rules, next, hasConfig) ?? strandedBy(this.rules, next, hasConfig);
+    const slip = missingConfigProblem(this.rules, next, hasConfig) ?? renameAndMoveProblem(this.rules, next, hasConfig);
     if (slip !== undefined) throw new StepError(slip, 'render');
     for (const { name, rule, former } of ruleChanges(this.rules, next).starting) {
       this.#manage(name, rule);
@@ -147,7 +147,7 @@ export class RunningRules {
       if (former === undefined || data === null || typesOf(rule).some((type) => excused.includes(type))) continue;
       const context = { ...this.#contextOf(former), ...claimsOf(next), ...call };
       await testRule(rule, data, { ...context, recordFolder: context.folder }).catch((error: unknown) => {
-        // The files of the data are on their way. They get their own check.
+        // The contents that the data refers to are still being fetched. They are checked when they are applied.
         if (error instanceof QuorateError && error.code === 'contents-missing') return;
         throw new StepError(`the rule ${name}: ${reasonOf(error)}`, error instanceof StepError ? error.step : 'render');
       });
@@ -155,8 +155,8 @@ export class RunningRules {
   }
 
   /**
-   * Resolves when the programs of all new and changed rules have taken their data, or have refused it. It ends at the first harm,
-   * and returns that, so that a broken program does not wait for the others.
+   * Replaces the running rules. Resolves when the programs of all new and changed rules have accepted or refused their data.
+   * Stops at the first harm and returns its reason, so that a broken program does not wait for the others.
    */
   async exchange(next: RuleSet, exchange: Exchange): Promise<string | undefined> {
     const { programs, signal, isReturn, harmOf } = exchange;
@@ -182,11 +182,11 @@ export class RunningRules {
     const reloading = starting.filter(({ rule, predecessors }) =>
       predecessors
         .flatMap((name) => ended.get(name) ?? [])
-        // After a restart, nobody knows whether the failed command has run.
+        // After a restart of the agent, it is unknown whether the failed `reload` has run, so assume that it has.
         .some((files) => files.rule.reload !== rule.reload && (wayBack === undefined || files.hasReloaded)),
     );
-    const isIll = (type: string): boolean => programs.stateOf(type)?.health?.healthy === false;
-    const harmed = [this.#harm?.type ?? [], Object.values(present).map(firstType).filter(isIll)].flat();
+    const isUnhealthy = (type: string): boolean => programs.stateOf(type)?.health?.healthy === false;
+    const harmed = [this.#harm?.type ?? [], Object.values(present).map(firstType).filter(isUnhealthy)].flat();
     await this.#end(changes, next.rules, exchange);
 
     this.#claim(next.rules);
@@ -194,7 +194,7 @@ export class RunningRules {
     this.#noteSources(next);
     await tidyFormerRules(next.rules, this.#options, (name) => this.#contextOf(name));
     this.#wayBack = isReturn ? undefined : { rules: present, checkpoints };
-    if (isReturn) for (const { files } of reloading) await files.oweReload();
+    if (isReturn) for (const { files } of reloading) await files.markReloadDue();
     signal.throwIfAborted();
     for (const { name, rule, files } of starting)
       programs.start(rule.types, handlerFor(files), { from: returning.get(name), isTrial });
@@ -207,14 +207,14 @@ export class RunningRules {
     this.#harm = isReturn ? undefined : await tryPrograms(turns, exchange, harmOf ?? (() => undefined));
     if (!isReturn) return this.#harm?.reason;
     await restorePrograms(turns, exchange, harmed);
-    // Whether the return has helped must not be judged by a check from before it.
-    for (const type of Object.values(next.rules).map(firstType).filter(isIll)) await programs.checkHealth(type);
+    // Check again, because a result from before the return cannot show whether the return has helped.
+    for (const type of Object.values(next.rules).map(firstType).filter(isUnhealthy)) await programs.checkHealth(type);
     return undefined;
   }
 
   /**
-   * A rule whose config is gone follows that first. One that leaves may still do so for the time of a probation, because the
-   * writes of one change arrive one by one.
+   * Ends the replaced and the leaving rules. A rule whose config is gone handles that removal first. A leaving rule may still do
+   * so for the length of a probation, because the writes of one change arrive one by one.
    */
   async #end(
     { replaced, leaving }: ReturnType<typeof ruleChanges>,
@@ -246,7 +246,7 @@ export class RunningRules {
         programs.remove(firstType(files.rule), { good: null, latest: null, unverified: undefined });
       else if (!isContinued) programs.remove(firstType(files.rule));
     }
-    for (const files of undone) await files.giveBack();
+    for (const files of undone) await files.restoreOriginals();
     for (const name of [...replaced, ...leaving]) this.#managed.delete(name);
     this.#retired = staying;
   }
@@ -273,7 +273,7 @@ export class RunningRules {
   }
 
   #manage(name: string, rule: ApplyRule): ManagedFiles {
-    // Each handler has its own copy, because a rule that was outdated may return.
+    // Each handler gets its own copy, because `#outdated` marks rule objects, and an outdated rule may return.
     return new ManagedFiles({ ...rule }, this.#contextOf(name), () => this.#tidying);
   }
 }

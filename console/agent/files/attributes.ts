@@ -17,20 +17,21 @@ export function attributesWarning(): string | undefined {
     : 'a replaced file loses its ACL and extended attributes, such as an SELinux label; install GNU coreutils to keep them';
 }
 
-/** The descriptors of a file, and of the one that gets its attributes. */
-export type Heir = readonly [from: number, to: number];
+/** Two file descriptors: the source of the attributes, and the file that gets them. */
+export type AttributePair = readonly [from: number, to: number];
 
 /**
- * Returns why it has failed, if it has. cp gets descriptors, because another user might swap a path for a link. It names each
- * copy as its source is named, so it receives each target under the number that the source has in this process.
+ * Copies the attributes of each pair with one run of cp, and returns the reason if that fails. cp gets descriptors, because
+ * another user might swap a path for a link. cp gives each copy the name of its source, so each target is passed under the
+ * descriptor number that its source has in this process.
  */
-export function copyAttributes(heirs: readonly Heir[]): string | undefined {
-  if (heirs.length === 0) return undefined;
-  const targets = new Map(heirs);
+export function copyAttributes(pairs: readonly AttributePair[]): string | undefined {
+  if (pairs.length === 0) return undefined;
+  const targets = new Map(pairs);
   const length = Math.max(...targets.keys()) + 1;
   const stdio = Array.from({ length }, (_, at) => (at === 2 ? 'pipe' : (targets.get(at) ?? 'ignore')));
   const own = tryOr(() => realpathSync('/proc/self'), '');
-  const sources = heirs.map(([from]) => `${own}/fd/${from}`);
+  const sources = pairs.map(([from]) => `${own}/fd/${from}`);
   const { status, signal, error, stderr } = spawnSync('cp', [...flags, '--', ...sources, '/dev/fd/'], {
     stdio,
     timeout,

@@ -1,4 +1,4 @@
-/** What the data puts into a rule's folder, as versions of files. */
+/** The files, links and empty subfolders that the data puts into a rule's folder. */
 
 import { join } from 'node:path';
 import { StepError } from '../../../messaging/clients/router/config/config-handler.js';
@@ -34,7 +34,7 @@ export function deliveryOf({ folder, types }: ApplyRule, data: unknown, blocks: 
   };
 }
 
-/** The contents of a file. Stored ones are read only if none of the `known` sets has them at this path. */
+/** The contents of a file. They are read from the stored blocks only if none of the `known` sets has them at this path. */
 export function contentsOf(
   path: string,
   file: Exclude<DeliveredFile, { type: 'link' }>,
@@ -51,8 +51,8 @@ export function contentsOf(
 export const withExecute = (mode: number): number => mode | ((mode & 0o444) >> 2);
 
 /**
- * The mode of a delivered file under a rule that names none. A file that the agent has written keeps execute bits that
- * did not come from the data, because the data could not say so before 0.13.0.
+ * The mode of a delivered file whose rule sets no mode. A file that the agent has written keeps any execute bits that did not
+ * come from the data, because data could not mark a file as executable before 0.13.0.
  * @param loaded the file in the set that the program runs
  */
 export function modeOf(

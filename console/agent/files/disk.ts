@@ -14,28 +14,28 @@ import {
   type Layout,
   makeReadableFolder,
   missingFolders,
-  namingFile,
   type Place,
   placeOf,
   reach,
   refuseObstacles,
   setFolderAccess,
+  withPathInError,
 } from './folder.js';
 import { SpareFolders, type Spares } from './spares.js';
 
 /** Whether the replaced files are kept for going back. With `optional`, a full disk does not prevent the write. */
 export type WayBack = 'required' | 'optional' | 'none';
 
-/** What is kept of the files that a write replaces. */
+/** Says which of the files that a write replaces are kept. */
 export interface Keeping {
   readonly wayBack: WayBack;
-  /** The files to which going back would lead, where they differ from the wanted ones. */
+  /** The files that going back would restore, as far as they differ from the wanted ones. */
   readonly previous: FileSet;
   /** The paths whose present files become originals. */
   readonly takenOver: readonly string[];
 }
 
-/** One change of the disk. */
+/** One change of the files on the disk. `stage` prepares the new files, and `commit` moves them into place. */
 export class Installation {
   readonly #layout: Layout;
   readonly #present: FileSet;
@@ -47,10 +47,13 @@ export class Installation {
   readonly #inPlace: readonly Arrival[];
   readonly #newFolders: readonly Place[];
   readonly #unusedFolders: readonly Place[];
-  /** The spare that takes the place of each target. */
+  /** For each move, the spare file that is renamed to its target. */
   readonly #staged = new Map<Move, string>();
 
-  /** @param wanted with their bytes. @throws StepError if something that is not the agent's is in the way */
+  /**
+   * @param wanted the files, including their bytes
+   * @throws StepError if an entry that does not belong to the agent is in the way
+   */
   constructor(context: FilesContext, layout: Layout, wanted: FileSet, present: FileSet) {
     this.#layout = layout;
     this.#present = present;
@@ -65,12 +68,13 @@ export class Installation {
         present: present[path] ?? null,
       }),
     );
-    const isMount = mountTest();
+    const isMount = mountPointTester();
     const isInPlace = (move: Move): move is Arrival =>
       move.wanted !== null && move.wanted.link === undefined && move.present !== null && isMount(move);
     this.#inPlace = moves.filter(isInPlace);
     this.#moves = moves.filter((move) => !isInPlace(move));
-    // The draft has refused the links of others. Going back replaces them too, so that they cannot prevent it.
+    // Every link counts as replaceable here, so that a link cannot prevent going back. For a new change, the draft has already
+    // refused links that the agent did not create.
     const isLeaving = ({ wanted, present }: Move): boolean => wanted === null || present?.link !== undefined;
     const leaving = { files: new Set(moves.filter(isLeaving).map(({ path }) => path)), folders: this.#made };
     const arrivals = [
@@ -113,7 +117,7 @@ export class Installation {
       this.#staged.set(move, entry);
       return entry;
     });
-    for (const folder of this.#newFolders) about(folder.target, () => this.#stageFolder(folder));
+    for (const folder of this.#newFolders) withNamedErrors(folder.target, () => this.#stageFolder(folder));
     this.#writer.note(takenOver, 'originals');
     if (wayBack === 'none') return;
     await this.#keep(previous).catch((error: unknown) => {
@@ -125,7 +129,7 @@ export class Installation {
     );
   }
 
-  /** A file may take the place of a folder, and a folder that of a file, so those that leave go first. */
+  /** Removals come first, because a file may take the place of a folder, and a folder the place of a file. */
   commit(): void {
     for (const move of this.#inPlace) overwrite(move);
     for (const { root, target, wanted } of this.#moves) if (wanted === null) reach(root, target, unlinkSync);
@@ -133,7 +137,7 @@ export class Installation {
     for (const folder of this.#newFolders)
       reach(folder.root, folder.target, (entry) => renameSync(this.#sparesOf(folder).forFolder(folder.target), entry));
     for (const [{ root, target }, spare] of this.#staged)
-      about(target, () => reach(root, target, (entry) => renameSync(spare, entry)));
+      withNamedErrors(target, () => reach(root, target, (entry) => renameSync(spare, entry)));
     const changed = new Map(
       [...this.#moves, ...emptied, ...this.#newFolders].map((each) => [dirname(each.target), each]),
     );
@@ -152,7 +156,7 @@ export class Installation {
     setFolderAccess(entry, this.#layout.folderAccess);
   }
 
-  /** Returns whether the folder was empty. It is kept, because making it again would need space. */
+  /** Moves an empty subfolder to the spares, because creating it again would need free space. Returns whether it was empty. */
   #setAside(folder: Place): boolean {
     const remove = (entry: string): boolean => {
       if (!entryAt(entry)?.isDirectory() || readdirSync(entry).length > 0) return false;
@@ -163,14 +167,14 @@ export class Installation {
     return tryOr(() => reach(folder.root, folder.target, remove), false);
   }
 
-  /** A file that has drifted, or that cannot be linked, is written from its record. */
+  /** Keeps the previous files as hard links. A file that has drifted, or cannot be linked, is written from the record instead. */
   async #keep(previous: FileSet): Promise<void> {
     const inPlace = new Set(this.#inPlace.map(({ path }) => path));
     const unlinked = Object.entries(previous).flatMap(([path, wanted]): Arrival | [] => {
       if (wanted?.bytes === undefined || inPlace.has(path)) return [];
       const move = { path, ...placeOf(path, this.#layout), wanted, present: this.#present[path] ?? null };
       const link = () => this.#sparesOf(move).link(move.target, wanted);
-      return isSameVersion(wanted, move.present) && about(move.target, link) ? [] : move;
+      return isSameVersion(wanted, move.present) && withNamedErrors(move.target, link) ? [] : move;
     });
     await this.#writer.write(unlinked, (move) => this.#sparesOf(move).forKept(move.target, move.wanted));
   }
@@ -179,24 +183,26 @@ export class Installation {
     return this.#spares.in(root, this.#homeOf(dirname(target)));
   }
 
-  /** The spares of a subfolder that may come and go lie above it. */
+  /**
+   * The folder that holds the spares of `folder`. A subfolder that the agent has created may be removed, so its parent is used.
+   */
   #homeOf(folder: string): string {
     return cached(this.#homes, folder, () => (this.#made.has(folder) ? this.#homeOf(dirname(folder)) : folder));
   }
 }
 
 /** Returns a test of whether a file is a mount point. */
-function mountTest(): (place: Place) => boolean {
+function mountPointTester(): (place: Place) => boolean {
   const mounts = new Set(mountPoints());
   const realRoots = new Map<string, string>();
   const realOf = (root: string): string => cached(realRoots, root, () => realPathOf(root));
   return ({ root, target }) => mounts.has(root === undefined ? target : join(realOf(root), target.slice(root.length)));
 }
 
-function about<Result>(path: string, work: () => Result): Result {
+function withNamedErrors<Result>(path: string, work: () => Result): Result {
   try {
     return work();
   } catch (error) {
-    throw namingFile(error, path);
+    throw withPathInError(error, path);
   }
 }

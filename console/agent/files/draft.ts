@@ -12,7 +12,7 @@ export type DraftCall = Pick<ApplyCall, 'revision' | 'passed' | 'good' | 'stable
 };
 
 export interface Draft {
-  /** Only the files that the data gives. */
+  /** Only the files that are rendered from the data. */
   readonly rendered: FileSet;
   readonly set: SavedSet;
   /** Every file of the rule after the change, and before it. */
@@ -20,21 +20,21 @@ export interface Draft {
   readonly present: FileSet;
   /** Whether the program has yet to load these files. That includes files that it has read before the agent took them over. */
   readonly isNew: boolean;
-  /** Whether a set that has passed has the same contents, as after an undo. */
+  /** Whether the files equal those of a set that has passed before, as after an undo. */
   readonly isReturn: boolean;
 }
 
 const haveSameContents = (one: FileSet, other: FileSet): boolean =>
   !hasOtherContents(one, other) && !hasOtherContents(other, one);
 
-/** Renders the data, and says what becomes of each file that the data lacks. @throws StepError */
+/** Renders the data, and decides what happens to each file that the data lacks. @throws StepError */
 export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unknown, call: DraftCall): Promise<Draft> {
   const { revision, signal } = call;
   const { sets, held, loaded } = site.record;
   const delivery = commands.deliveryOf(data);
   const { emptyFolders } = delivery;
   const present = site.read([...delivery.files.keys()]);
-  // A link that somebody has put in the place of one of the agent's files is theirs.
+  // If somebody has replaced one of the agent's files with a link, the link does not belong to the agent.
   const own = held.filter((path) => present[path]?.link === undefined || site.hasWrittenLink(path));
   commands.refuseObstacles(delivery, { files: new Set(own), folders: site.removableFolders });
   const passed = call.passed.flatMap((key) => sets[key] ?? []).reverse();
@@ -47,7 +47,7 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
   const rendered = await commands.render(data, earlier, { signal, revision });
   const [good, stable] = [call.good, call.stable].map((key) => sets[key ?? '']);
   const { deleted, undecided, early } = site.holdings.takenOver(site.record, rendered, good, stable);
-  // Only the certainty that a change is no undo deletes a file that somebody else has written.
+  // A file that somebody else has written is deleted only if the change is known not to be an undo.
   const isRemoval = undecided.length + early.length > 0 && (await call.isUndo?.()) === false;
   const files = { ...readSet([...deleted, ...(isRemoval ? [...undecided, ...early] : [])], () => null), ...rendered };
   const wanted = site.filesOf({ revision, files });
@@ -69,7 +69,7 @@ export async function draftOf(site: SiteFiles, commands: RuleCommands, data: unk
   };
 }
 
-/** Going back needs no free space, so files that have passed before go unchecked if there is no room to show them. */
+/** Runs `check`. Going back must work on a full disk, so files that have passed before skip the check if it finds no room. */
 export async function checkDraft(site: SiteFiles, commands: RuleCommands, draft: Draft, call: DraftCall) {
   const { signal, revision } = call;
   await commands.check(draft.wanted, { signal, revision }, site.layoutFor(draft.set)).catch((error: unknown) => {

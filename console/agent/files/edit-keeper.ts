@@ -1,4 +1,4 @@
-/** Copies the contents that the agent has not written itself, before they are replaced or can no longer return. */
+/** Saves copies of hand edits before they are overwritten, and of originals that can no longer be restored. */
 import { existsSync, promises } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { RouterLogCodeName } from '../../../messaging/clients/router/log-codes.js';
@@ -36,7 +36,7 @@ export class EditKeeper {
       this.#unreported.push(copy);
     }
     const times = (await promises.readdir(this.folder)).filter((name) => /^\d+T[\d.]+Z$/.test(name));
-    // If the clock was set back, the new copy sorts first.
+    // Exclude the new copy from the pruning, because it sorts first if the clock was set back.
     const others = times.map((name) => join(this.folder, name)).filter((each) => each !== folder);
     for (const old of others.sort().slice(0, 1 - editsKeptMax)) await promises.rm(old, { recursive: true });
   }

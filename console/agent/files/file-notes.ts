@@ -1,6 +1,7 @@
 /**
- * Remembers the mode, the owner and the attributes of files that are no longer on the disk, so that each can return as it was.
- * A note has the version as its text, and carries the attributes itself. A lost note costs only that exactness.
+ * Remembers the mode, the owner and the attributes of files that are no longer on the disk, so that each can be restored as it
+ * was. A note is a file: its text is the version, and its own attributes are those of the noted file. If a note is lost, only
+ * this metadata is lost.
  */
 import { mkdirSync, openSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +13,7 @@ const notesMax = 20_000;
 export class FileNotes {
   readonly #folder: string;
 
-  /** @param of the files that the agent has deleted, or the originals of those that it has taken over */
+  /** @param of which files are noted: those that the agent has deleted, or the originals of those that it has taken over */
   constructor(recordFolder: string, of: 'deleted' | 'originals') {
     this.#folder = join(recordFolder, 'notes', of);
   }

@@ -2,15 +2,15 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { type FileSet, type FileVersion, readEntry, refuseUnmanageable } from './file-version.js';
-import { isAbsence, type Layout, namingFile, reach } from './folder.js';
+import { isAbsence, type Layout, reach, withPathInError } from './folder.js';
 
-/** File systems round their times, so a file that is younger than this could change again without a new time. */
+/** File systems round timestamps, so a file younger than this is not cached: it could change again with the same timestamp. */
 const settledAfterMs = 2_000;
 
 export class FileReader {
   readonly #known = new Map<string, { readonly stamp: string; readonly version: FileVersion | null }>();
 
-  /** Below a folder, all but a regular file and a link counts as absent. */
+  /** Below a rule's folder, an entry that is neither a regular file nor a link counts as absent. */
   read(paths: ReadonlySet<string>, rootOf: Layout['rootOf']): FileSet {
     const files: Record<string, FileVersion | null> = Object.fromEntries(Array.from(paths, (path) => [path, null]));
     for (const path of this.#known.keys()) if (!paths.has(path)) this.#known.delete(path);
@@ -52,7 +52,7 @@ export class FileReader {
       return version;
     } catch (error) {
       if (isAbsence(error)) return null;
-      throw namingFile(error, path);
+      throw withPathInError(error, path);
     }
   }
 }

@@ -17,7 +17,7 @@ import { withDescriptor } from '../../../messaging/files/atomic-file.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { outputBytesMax } from '../commands/shell.js';
 
-/** An id of -1 stands for the agent's own. Where a version can be null, null means that the file does not exist. */
+/** An id of -1 stands for the agent's own user or group. A null in place of a version means that the file does not exist. */
 export interface FileVersion {
   readonly sha256: string;
   /** Absent if the contents are only in the data directory. */
@@ -53,11 +53,11 @@ export function refuseUnmanageable(path: string): void {
   if (found.size > outputBytesMax) throw tooLarge(path);
 }
 
-/** Another user may have swapped the file for a link or a pipe. */
+/** Opens a file without following a link or blocking, because another user may have swapped it for a link or a pipe. */
 export const openUnfollowed = (entry: string): number =>
   openSync(entry, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
 
-/** Null for all but a regular file and a link. @param path the name for an error */
+/** Returns null unless the entry is a regular file or a link. @param path the name to show in an error */
 export function readEntry(entry: string, path = entry): FileVersion | null {
   const seen = lstatSync(entry, { throwIfNoEntry: false });
   if (seen?.isSymbolicLink()) return linkVersion(readlinkSync(entry), seen);
@@ -83,7 +83,7 @@ export function readSet(paths: Iterable<string>, read: (path: string) => FileVer
 
 export type Access = Pick<FileVersion, 'mode' | 'uid' | 'gid'>;
 
-/** Where the path points; empty if it is no link. */
+/** The target of the link at this path; empty if the path is not a link. */
 export const linkAt = (path: string): string => tryOr(() => readlinkSync(path), '');
 
 /** Follows symbolic links, even to a file that does not exist yet. */

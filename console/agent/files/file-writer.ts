@@ -19,13 +19,13 @@ import type { RouterLogCodeName } from '../../../messaging/clients/router/log-co
 import { withDescriptor } from '../../../messaging/files/atomic-file.js';
 import { ignoringErrors, tryOr } from '../../../messaging/util/try-or.js';
 import type { FilesContext } from '../commands/commands.js';
-import { copyAttributes, type Heir } from './attributes.js';
+import { type AttributePair, copyAttributes } from './attributes.js';
 import { FileNotes } from './file-notes.js';
 import { type FileSet, type FileVersion, isSameVersion, openUnfollowed, permittedOwner } from './file-version.js';
-import { type Layout, namingFile, type Place, placeOf, reach } from './folder.js';
+import { type Layout, type Place, placeOf, reach, withPathInError } from './folder.js';
 
 export interface Move extends Place {
-  /** The path as the rule has it. */
+  /** The path as the rule names it, with links unresolved. */
   readonly path: string;
   readonly wanted: FileVersion | null;
   readonly present: FileVersion | null;
@@ -56,7 +56,7 @@ export class FileWriter {
     this.#originals = new FileNotes(context.folder, 'originals');
   }
 
-  /** Notes the present files at these paths, if there is room. */
+  /** Records the metadata of the present files at these paths. Errors, such as a full disk, are ignored. */
   note(paths: readonly string[], of: 'deleted' | 'originals'): void {
     const notes = of === 'deleted' ? this.#deleted : this.#originals;
     for (const batch of batchesOf(paths.filter((path) => this.#present[path]?.link === undefined))) {
@@ -65,22 +65,22 @@ export class FileWriter {
         open.push(descriptor);
         return descriptor;
       };
-      const heirOf = (path: string): Heir => {
+      const pairOf = (path: string): AttributePair => {
         const [{ root, target }, present] = [placeOf(path, this.#layout), this.#present[path]];
         assert(present);
         return [opened(reach(root, target, openUnfollowed)), opened(notes.note(path, present))];
       };
       ignoringErrors(() => {
-        const heirs = batch.map(heirOf);
-        this.#inherit(heirs, batch);
-        for (const [, note] of heirs) fchmodSync(note, 0o600);
+        const pairs = batch.map(pairOf);
+        this.#inherit(pairs, batch);
+        for (const [, note] of pairs) fchmodSync(note, 0o600);
         notes.forgetOldest();
       });
       for (const each of open) closeSync(each);
     }
   }
 
-  /** Opens the file whose attributes a new one gets. An original has its own, whatever has taken its place since. */
+  /** Opens the file from which a new file inherits its attributes. A restored original gets its own attributes from its note. */
   #openFormer({ root, path, target, wanted, present }: Arrival): number | undefined {
     const isOriginal = isSameVersion(wanted, this.#originals.versionOf(path));
     if (isOriginal && wanted.sha256 !== present?.sha256) return this.#originals.open(path);
@@ -89,7 +89,10 @@ export class FileWriter {
       : (this.#deleted.open(path) ?? this.#originals.open(path));
   }
 
-  /** The shipped unit forbids the setuid and setgid bits, which must not keep an original from returning. */
+  /**
+   * The shipped unit forbids the setuid and setgid bits. Failing to set them only logs a warning, so that an original can still
+   * be restored.
+   */
   #setMode(descriptor: number, { path, wanted: { mode } }: Arrival): void {
     fchmodSync(descriptor, mode & 0o777);
     if (mode <= 0o777 || tryOr(() => fchmodSync(descriptor, mode) ?? true, false)) return;
@@ -103,7 +106,7 @@ export class FileWriter {
     for (const move of moves) writeLink(move, entryOf);
     for (const batch of batchesOf(moves.filter(({ wanted }) => wanted.link === undefined))) {
       const files: (readonly [Arrival, promises.FileHandle])[] = [];
-      const heirs: Heir[] = [];
+      const pairs: AttributePair[] = [];
       try {
         for (const move of batch) {
           const { target, wanted } = move;
@@ -115,28 +118,28 @@ export class FileWriter {
             const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
             fchownSync(file.fd, uid, gid);
             const former = this.#openFormer(move);
-            if (former !== undefined) heirs.push([former, file.fd]);
+            if (former !== undefined) pairs.push([former, file.fd]);
           } catch (error) {
-            throw namingFile(error, target);
+            throw withPathInError(error, target);
           }
         }
         this.#inherit(
-          heirs,
+          pairs,
           batch.map(({ path }) => path),
         );
         for (const [move, file] of files) this.#setMode(file.fd, move);
         await Promise.all(files.map(([, file]) => file.sync()));
       } finally {
-        for (const [former] of heirs) closeSync(former);
+        for (const [former] of pairs) closeSync(former);
         await Promise.all(files.map(([, file]) => file.close()));
       }
     }
   }
 
-  #inherit(heirs: readonly Heir[], [first, ...others]: readonly string[]): void {
+  #inherit(pairs: readonly AttributePair[], [first, ...others]: readonly string[]): void {
     const { shell, log, name } = this.#context;
-    // An agent with a shell of its own starts no real programs.
-    const problem = shell === undefined ? copyAttributes(heirs) : undefined;
+    // A replaced shell, as in a simulation, means that no real program may be started.
+    const problem = shell === undefined ? copyAttributes(pairs) : undefined;
     const code = 'router.file.attributes' satisfies RouterLogCodeName;
     const files = `${first}${others.length > 0 ? ', or another file of the rule,' : ''}`;
     if (problem !== undefined)
@@ -153,11 +156,14 @@ function writeLink(move: Arrival, entryOf: (move: Arrival) => string): void {
     symlinkSync(link, entry);
     lchownSync(entry, uid, gid);
   } catch (error) {
-    throw namingFile(error, move.target);
+    throw withPathInError(error, move.target);
   }
 }
 
-/** A mount point cannot be replaced. If this write is interrupted, the agent repairs the file from its saved copy. */
+/**
+ * Writes a file in place, because a mount point cannot be replaced by a rename. If this write is interrupted, the agent repairs
+ * the file from its saved copy.
+ */
 export function overwrite({ root, target, wanted }: Arrival): void {
   const { uid, gid } = permittedOwner(wanted.uid, wanted.gid);
   const open = (entry: string): number => openSync(entry, constants.O_RDWR | constants.O_NOFOLLOW);
@@ -166,7 +172,7 @@ export function overwrite({ root, target, wanted }: Arrival): void {
     const held = fstatSync(file);
     if (![-1, held.uid].includes(uid) || ![-1, held.gid].includes(gid)) fchownSync(file, uid, gid);
     if ((held.mode & 0o7777) !== wanted.mode) fchmodSync(file, wanted.mode);
-    // Truncating last keeps the blocks, which the earlier text needs again if the disk is full.
+    // Truncate last, so that the file keeps its disk blocks. On a full disk, they are needed to restore the earlier text.
     writeFileSync(file, wanted.bytes);
     ftruncateSync(file, wanted.bytes.length);
     fsyncSync(file);

@@ -1,6 +1,6 @@
 /**
- * Reaches the files below a rule's folder. Their names come from the model, and other users may be able to change the folder
- * meanwhile. Each name is therefore opened relative to its parent's descriptor, and no link is ever followed.
+ * Safe access to the files below a rule's folder. Their names come from the model, and other users may be able to change the
+ * folder meanwhile. Each name is therefore opened relative to its parent's descriptor, and no link is ever followed.
  */
 
 import assert from 'node:assert';
@@ -19,7 +19,7 @@ const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;
 export interface Layout {
   /** The rule's folder that holds a path; undefined for a file that the rule names. */
   rootOf(path: string): string | undefined;
-  /** The subfolders that the agent has created, or is about to. They go with their last file. */
+  /** The subfolders that the agent has created, or is about to create. Each is removed together with its last file. */
   readonly made: readonly string[];
   /** The subfolders that must exist although they have no file. */
   readonly emptyFolders: readonly string[];
@@ -51,7 +51,7 @@ export function foldersTo(root: string, path: string): readonly string[] {
 }
 
 /**
- * Calls `use` with a path whose last name is the only one that is still looked up.
+ * Opens the folders from `root` down to `path` without following links, and calls `use` with a path relative to the last one.
  * @param root undefined for a file that the rule names itself, whose links are followed
  */
 export function reach<Result>(root: string | undefined, path: string, use: (entry: string) => Result): Result {
@@ -65,12 +65,12 @@ export function reach<Result>(root: string | undefined, path: string, use: (entr
   try {
     return withDescriptor(openSync(root, O_RDONLY | O_DIRECTORY), (folder) => descend(folder, names));
   } catch (error) {
-    throw namingFile(error, path);
+    throw withPathInError(error, path);
   }
 }
 
-/** The path of a descriptor or of a temporary file means nothing to an operator, so the error names the file instead. */
-export function namingFile(error: unknown, path: string): unknown {
+/** Puts `path` into a system error, because the path of a descriptor or of a temporary file means nothing to an operator. */
+export function withPathInError(error: unknown, path: string): unknown {
   if (error instanceof Error && 'syscall' in error && !('isNamed' in error))
     Object.assign(error, { path, isNamed: true, message: error.message.replace(/'\/.*/s, () => `'${path}'`) });
   return error;
@@ -81,17 +81,17 @@ export const isAbsence = (error: unknown): boolean =>
   ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENXIO'].includes((error as NodeJS.ErrnoException).code ?? '');
 
 /**
- * The program usually runs as another user, so the agent's umask must not close a new folder to it. A folder that is open
- * already is left alone, because the shipped unit forbids every mode with the setgid bit, which the folder may have inherited.
+ * Makes a new folder readable whatever the agent's umask is, because the program usually runs as another user. A folder that is
+ * already readable is left alone: it may have inherited the setgid bit, and the shipped unit forbids setting such a mode.
  */
-export function openToProgram(entry: string): void {
+export function makeReadable(entry: string): void {
   withDescriptor(openFolder(entry), (folder) => {
     const { mode } = fstatSync(folder);
     if ((mode & 0o555) !== 0o555) fchmodSync(folder, folderMode | (mode & setgidBit));
   });
 }
 
-/** As in {@link openToProgram}, the mode is set only if it differs. */
+/** As in {@link makeReadable}, the mode is set only if it differs. */
 export function setFolderAccess(entry: string, { mode, ...owner }: Access): void {
   withDescriptor(openFolder(entry), (folder) => {
     const { uid, gid } = permittedOwner(owner.uid, owner.gid);
@@ -102,11 +102,14 @@ export function setFolderAccess(entry: string, { mode, ...owner }: Access): void
 }
 
 export function makeReadableFolder(path: string): void {
-  for (const created of makeDirectory(path, folderMode)) openToProgram(created);
+  for (const created of makeDirectory(path, folderMode)) makeReadable(created);
 }
 
-/** Whether a subfolder is missing, or as the agent makes it. One that somebody has protected or mounted is theirs, and stays. */
-export function isAsMade(folder: string, access: Access): boolean {
+/**
+ * Whether a subfolder is missing, or still has the mode and the owner with which the agent creates it. If somebody has changed
+ * those, or has mounted something there, the agent does not remove the subfolder.
+ */
+export function isRemovableFolder(folder: string, access: Access): boolean {
   const own = entryAt(folder);
   if (!own?.isDirectory()) return true;
   const parent = statSync(dirname(folder));
@@ -117,7 +120,7 @@ export function isAsMade(folder: string, access: Access): boolean {
   return own.dev === parent.dev && [access, defaultFolderAccess].some(has);
 }
 
-/** The subfolders that these files and empty folders lack, outermost first. What lies behind a link does not count. */
+/** The subfolders that must be created for these files and empty folders, outermost first. Links are not followed. */
 export function missingFolders(
   root: string,
   paths: readonly string[],
@@ -130,7 +133,7 @@ export function missingFolders(
   return [...missing];
 }
 
-/** All that is not a folder, without the agent's spares. Links are not followed. */
+/** All entries below a folder except subfolders and the agent's spares. Links are not followed. */
 export function filesBelow(folder: string): readonly string[] {
   const entries = tryOr(() => readdirSync(folder, { withFileTypes: true }), []);
   return entries
@@ -138,7 +141,9 @@ export function filesBelow(folder: string): readonly string[] {
     .flatMap((each) => (each.isDirectory() ? filesBelow(join(folder, each.name)) : join(folder, each.name)));
 }
 
-/** Judged by an entry of the folder, or else by the folder itself, because a check must not write a file to find out. */
+/**
+ * Whether the file system ignores case. Tests the name of an existing entry, or of the folder, because a check must not write.
+ */
 export function ignoresCase(folder: string): boolean {
   const entries = [...tryOr(() => readdirSync(folder), []).map((name) => join(folder, name)), folder];
   const swapped = (name: string) => (name === name.toUpperCase() ? name.toLowerCase() : name.toUpperCase());
@@ -147,7 +152,7 @@ export function ignoresCase(folder: string): boolean {
   return other !== undefined && other.ino === own?.ino;
 }
 
-/** The files and the subfolders of the agent, which make room. */
+/** The agent's own files and subfolders, which may be removed to make room. */
 export type Leaving = Readonly<Record<'files' | 'folders', ReadonlySet<string>>>;
 
 export interface Arriving {
@@ -156,7 +161,7 @@ export interface Arriving {
 }
 
 /**
- * A link that is not the agent's makes room only for another link.
+ * Checks that the arrivals can be written. A link that the agent did not create may be replaced only by another link.
  * @param ruleFiles the files that any rule names
  * @throws StepError if one of the paths meets a link, a file of a rule, or something else that the agent may not replace
  */
@@ -174,7 +179,7 @@ export function refuseObstacles(
       : leaving.files.has(path);
   const obstacleAt = (step: string, type: Arriving['type'], entry: Stats | undefined): string | undefined => {
     const [isFolder, target] = [type === 'folder', join(real, step.slice(root.length))];
-    // An original that returns may be in the way of a subfolder.
+    // A restored original may be in the way of a subfolder.
     if (isFolder && files.has(step)) return 'not a folder';
     if (entry?.isSymbolicLink() && type !== 'link' && !isLeaving(step)) return 'a link';
     if (taken.some((each) => each === target || (!isFolder && isBelow(target, each))))
@@ -207,5 +212,5 @@ export const placeOf = (path: string, { rootOf }: Layout): Place => {
   return { root, target: root === undefined ? realPathOf(path) : path };
 };
 
-/** The subfolders that lead to a file of a folder. */
+/** The subfolders between the rule's folder and a file in it. */
 export const foldersOf = (path: string, { rootOf }: Layout): readonly string[] => foldersTo(rootOf(path) ?? path, path);

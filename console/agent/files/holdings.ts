@@ -1,6 +1,6 @@
 /**
- * Says which paths belong to a rule, and what each holds under a saved set. The files that a rule names always belong to it. Any
- * other belongs to it from just before it is first written, until a set without it has been loaded. Pure.
+ * Decides which paths belong to a rule, and which contents each has under a saved set. The files that a rule names always belong
+ * to it. Any other file belongs to it from just before its first write until a set without that file has been loaded. Pure.
  */
 import { byText } from '../../../messaging/util/words.js';
 import type { RuleRecord, SavedSet, Scope } from '../record/record.js';
@@ -13,7 +13,7 @@ const union = (...lists: readonly (readonly string[])[]): string[] => [...new Se
 const filtered = <Value>(all: Readonly<Record<string, Value>>, isKept: (path: string) => boolean) =>
   Object.fromEntries(Object.entries(all).filter(([path]) => isKept(path)));
 
-/** The files that data has given. A set without a revision has only files that were found. */
+/** The paths of the files that were rendered from data. A set without a revision has only files that were found on the disk. */
 const renderedIn = (set: Files): readonly string[] =>
   set?.revision ? Object.keys(set.files).filter((path) => set.files[path]) : [];
 
@@ -52,7 +52,7 @@ export class Holdings {
     return union(this.#scope.files, held, this.deliveredBy(record, set));
   }
 
-  /** A path that the set lacks has its original. */
+  /** The version of each path under a set. A path that the set lacks gets its original. */
   filesOf(record: RuleRecord, set: Files): FileSet {
     const known: Record<string, FileVersion | null> = {};
     for (const path of this.paths(record, set)) {
@@ -63,9 +63,10 @@ export class Holdings {
   }
 
   /**
-   * The record under the present form of the rule. A file that the rule has dropped since the last start stays its own until a
-   * set without it is loaded. A record without a scope does not say since when a file is dropped, so such files are left alone.
-   * @param staysAsItIs whether a path that the rule has dropped is somebody else's by now
+   * Adapts the record to the current definition of the rule. A file that the rule has dropped since the last start still belongs
+   * to the rule until a set without that file is loaded. A record without a scope does not say when a file was dropped, so such
+   * files are left alone.
+   * @param staysAsItIs whether a path that the rule has dropped now belongs to somebody else
    */
   adopt(record: RuleRecord, staysAsItIs: (path: string) => boolean): RuleRecord {
     const { scope, sets, originals } = record;
@@ -74,7 +75,7 @@ export class Holdings {
     const mayReturn = union(record.held, ...Object.values(sets).map(renderedIn));
     const dropped = mayReturn.flatMap((path) => {
       if (earlier === undefined || this.#named.has(path)) return [];
-      // A file that the rule has named is dropped until the data of its folder has it.
+      // A file in the folder that the rule used to name counts as dropped until the folder's data delivers it.
       if (this.isInFolder(path))
         return earlier.#named.has(path) || record.dropped?.[path] === '' ? [[path, ''] as const] : [];
       const isKnown = earlier.#named.has(path) || earlier.#mayHold(record, path);
@@ -88,9 +89,12 @@ export class Holdings {
   }
 
   /**
-   * Sorts the files that were taken over, and that `files` lacks. One that good data has had is `deleted`. It is `undecided` if
-   * the folder returns to what it had before that file, as it does in an undo. One that only `stable` data on probation has
-   * had is `early`, unless the folder returns. All others get their originals back.
+   * Decides what happens to the files that the agent has taken over, and that `files` lacks:
+   * - `deleted`: good data has had the file.
+   * - `undecided`: the same, but the folder returns to its contents from before that file, as it does in an undo.
+   * - `early`: only `stable` data on probation has had the file, and the folder does not return to those contents.
+   *
+   * All other files get their originals back.
    */
   takenOver(record: RuleRecord, files: FileSet, good: Files, stable: Files) {
     const held = new Set(record.held);
@@ -113,13 +117,13 @@ export class Holdings {
     return { deleted, undecided, early };
   }
 
-  /** The record before the set is written. `made` are the folders that the write will create. */
+  /** Returns the record to store before the set is written. `made` lists the folders that the write will create. */
   take(record: RuleRecord, set: Files, now: { present: FileSet; made: readonly string[]; loaded: Files }): RuleRecord {
     const { present, made, loaded } = now;
     const held = new Set(record.held);
     const added = this.deliveredBy(record, set).filter((path) => !held.has(path));
     const found = filtered(present, (path) => !held.has(path) && !this.#named.has(path) && present[path] !== null);
-    // Going back to a set without such a file must bring it back, whatever that set has known of its path.
+    // Going back to a set that did not deliver a found file must restore that file, so drop the set's older entry for the path.
     const withoutFound = (each: SavedSet): SavedSet => {
       const isOutdated = (path: string): boolean => path in found && !(each.revision && each.files[path]);
       return Object.keys(found).length === 0
@@ -138,7 +142,7 @@ export class Holdings {
   }
 
   /** The dropped files, without those that this new set delivers through the folder. */
-  droppedBeside({ dropped = {} }: RuleRecord, set: SavedSet) {
+  stillDropped({ dropped = {} }: RuleRecord, set: SavedSet) {
     return filtered(dropped, (path) => !set.files[path]);
   }
 
@@ -148,7 +152,9 @@ export class Holdings {
     return filtered(record.originals, (path) => held.has(path) && set?.files[path] === null && this.isInFolder(path));
   }
 
-  /** The record after the set was loaded. A displaced original stays for as long as going back could deliver its path again. */
+  /**
+   * Returns the record to store after the set was loaded. A displaced original is kept while a saved set still delivers its path.
+   */
   release(record: RuleRecord, set: Files, exists: (folder: string) => boolean): RuleRecord {
     const held = union(
       this.deliveredBy(record, set),

@@ -1,4 +1,4 @@
-/** Decides which links the data may put into a rule's folder. The agent judges that itself, and trusts no controller. Pure. */
+/** Decides which links the data may put into a rule's folder. The agent checks this itself, and trusts no controller. Pure. */
 import { dirname, join, resolve } from 'node:path';
 import { innerTarget, typesOf } from '../../../messaging/contents/links.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
@@ -20,7 +20,7 @@ export function linkProblem(entries: readonly DeliveredEntry[], rule: LinkRule):
     links.length === 0 ? [] : entries.map(({ path, type }) => ({ path, type: type === 'plain' ? 'file' : type })),
   );
   const folders = [rule.path, rule.realPath];
-  // A link to an allowed link leads where that one does, as in /etc/ssl/certs.
+  // A link to an allowed link is allowed too. Such chains occur in /etc/ssl/certs.
   const allowed = links.filter((link) => innerTarget(link, types, folders) === undefined && isAllowed(link, rule));
   const targets = new Map([...types, ...allowed.map(({ path }) => [path, 'file'] as const)]);
   const refused = links.find((link) => innerTarget(link, targets, folders) === undefined && !isAllowed(link, rule));
@@ -31,7 +31,10 @@ export function linkProblem(entries: readonly DeliveredEntry[], rule: LinkRule):
   );
 }
 
-/** After any other name, `..` may follow a link, so the text of the target no longer says where it leads. */
+/**
+ * Whether `linksTo` allows the target. `..` is accepted only at the start: after a name, which may be a link, the text of the
+ * target no longer says where it leads.
+ */
 function isAllowed(
   { path, target }: { readonly path: string; readonly target: string },
   { realPath, linksTo }: LinkRule,

@@ -1,6 +1,6 @@
 /**
- * A rule names a file or a folder by a path, which may lead through links. An original belongs to the real file, so the record
- * follows when a path leads elsewhere, or when the rule reaches the same place by another path.
+ * The path by which a rule names a file or a folder may lead through links. An original belongs to the real file, so the record
+ * is updated when a path starts to lead elsewhere, or when the rule reaches the same file by another path.
  */
 
 import { basename, dirname, join, resolve } from 'node:path';
@@ -13,7 +13,7 @@ import { type Access, type FileSet, type FileVersion, linkAt, readSet, realPathO
 import { isBelow } from './folder.js';
 
 export interface Surroundings {
-  /** Whether any rule has this real path. */
+  /** Whether any rule manages this real path. */
   readonly isClaimed: (real: string) => boolean;
   /** The mode and the owner that the rule gives a file which replaces `present`. */
   readonly accessOf: (path: string, present: FileVersion) => Access;
@@ -23,23 +23,23 @@ const entriesOf = ({ files, folder }: Scope): readonly string[] => (folder === u
 const mapOf = (keys: readonly string[], placeOf: (key: string) => string) =>
   Object.fromEntries(keys.map((key) => [key, placeOf(key)]));
 
-/** Notes where the paths of a rule lead now. Those that it has dropped keep their notes. */
+/** Records where the paths of a rule lead now. The entries of paths that the rule has dropped are kept. */
 export const placesOf = (record: RuleRecord, scope: Scope) => ({
   places: { ...record.places, ...mapOf(entriesOf(scope), realPathOf) },
   links: { ...record.links, ...mapOf(scope.files, linkAt) },
 });
 
-export const hasPlaces = ({ places }: Pick<RuleRecord, 'places'>, scope: Scope): boolean =>
+export const hasSamePlaces = ({ places }: Pick<RuleRecord, 'places'>, scope: Scope): boolean =>
   entriesOf(scope).every((entry) => places?.[entry] === realPathOf(entry));
 
 /** The file or the folder of the rule through which a path is reached. */
 const entryOf = (scope: Scope | undefined, path: string): string =>
   scope?.folder !== undefined && isBelow(scope.folder, path) && !scope.files.includes(path) ? scope.folder : path;
 
-/** Where a link with this text would lead if it lay at `path`. */
+/** Where a link at `path` with this target would lead. */
 const targetFrom = (path: string, link = ''): string => realPathOf(resolve(realPathOf(dirname(path)), link));
 
-/** A record without `places` knows only the last link of each file. */
+/** The real path that an entry had at the last write. A record without `places` has only the last link target of each file. */
 function formerPlace({ places, links }: RuleRecord, entry: string): string {
   const link = links?.[entry];
   if (places?.[entry] !== undefined) return places[entry];
@@ -53,7 +53,7 @@ export function leadsElsewhere(record: RuleRecord, path: string): boolean {
   return formerPlace(record, entry) !== realPathOf(entry);
 }
 
-/** The record of a rule that now has other paths for the same files or folder. */
+/** Renames the paths in the record if the rule now names the same files or folder by other paths. */
 export function withPresentPaths(record: RuleRecord, scope: Scope): RuleRecord {
   const earlier = record.scope;
   if (earlier === undefined) return record;
@@ -91,7 +91,7 @@ export function withPresentPaths(record: RuleRecord, scope: Scope): RuleRecord {
   };
 }
 
-/** A file of the rule whose path has led to `left`, and now leads to `reached`. */
+/** A file of the rule whose path used to lead to `left`, and now leads to `reached`. */
 interface Move {
   readonly path: string;
   readonly left: string;
@@ -101,10 +101,10 @@ interface Move {
 }
 
 /**
- * The record after somebody has pointed paths elsewhere. The files that they lead to now are taken over. Those that they have
- * left count as dropped by the rule, as long as they have the agent's contents.
- * @returns also `replaced`, the originals that their paths no longer have, and `adapted`, which gives the files of a set of
- * this key their form at the new places
+ * Updates the record after somebody has pointed paths elsewhere. The new targets are taken over. The old targets count as dropped
+ * by the rule, as long as they still have the agent's contents.
+ * @returns the new `record`; `replaced`, the former originals of the moved paths; and `adapted`, a function that adapts the files
+ * of a saved set to the new targets
  */
 export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, accessOf }: Surroundings) {
   const { places, links } = placesOf(record, scope);
@@ -128,7 +128,7 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
   const adapted = (key: string, files: FileSet): FileSet =>
     mapValues(files, (version, path) => {
       const original = takenOver[path];
-      // The files that a first config has found are those of the former places.
+      // The files that the first config found belong to the old targets, so use the originals of the new targets.
       if (key === noConfig.key) return original === undefined ? version : original;
       if (!version || !original || (version.link ?? original.link) !== undefined) return version;
       const { mode, ...owner } = accessOf(path, original);
@@ -154,10 +154,13 @@ export function followLinks(record: RuleRecord, scope: Scope, { isClaimed, acces
   };
 }
 
-/** The new originals of the paths that have moved, and the real files that the record knew under a path of their own. */
+/**
+ * Returns `takenOver`, the new originals of the moved paths, and `regained`, the new targets that the record already holds under
+ * their real paths.
+ */
 function takeoversOf(record: RuleRecord, scope: Scope, moves: readonly Move[]) {
   const { originals, dropped = {} } = record;
-  // A link may return to a file that it has left, or take the place of another link.
+  // A link may point to an earlier target again, or to the former target of another link.
   const known = new Map([
     ...record.held.filter((path) => path in dropped).map((path) => [path, originals[path] ?? null] as const),
     ...moves.map(({ path, left }) => [left, originals[path] ?? null] as const),
@@ -166,7 +169,7 @@ function takeoversOf(record: RuleRecord, scope: Scope, moves: readonly Move[]) {
   const originalOf = ({ path, left, reached }: Move): FileVersion | null | undefined => {
     if (known.has(reached)) return known.get(reached);
     const [present = null, link] = [found[path], record.links?.[path]];
-    // An editor has saved its copy in the place of the link, whose folder is still the same.
+    // An editor has replaced the link with a regular file, and the link's folder has not moved.
     const isEdit = present !== null && Boolean(link) && linkAt(path) === '' && targetFrom(path, link) === left;
     return isEdit || hasRendered(record, path, present) ? undefined : present;
   };
@@ -181,7 +184,10 @@ function takeoversOf(record: RuleRecord, scope: Scope, moves: readonly Move[]) {
   return { takenOver, regained: new Set(returning.map(({ reached }) => reached)) };
 }
 
-/** Something that cannot be read is in the way of every write, so it is never replaced. @param roots by path; see `Move` */
+/**
+ * An unreadable entry counts as absent. That is safe, because it blocks every write and so is never replaced.
+ * @param roots the root of each path; see `Move`
+ */
 function readAll(roots: ReadonlyMap<string, string>): FileSet {
   const reader = new FileReader();
   const read = (path: string) => reader.read(new Set([path]), () => roots.get(path) || undefined)[path] ?? null;

@@ -1,6 +1,6 @@
 /**
- * The files of one rule, and the record of the sets that they may return to. Each set is recorded before it is installed, so
- * that going back depends on neither `render` nor `check`, nor on what is in the program's folder. The caller names the set.
+ * The files of one rule, and the record of the sets that can be restored. Each set is recorded before it is installed, so that
+ * going back does not depend on `render`, on `check` or on the contents of the program's folder. The caller chooses the set.
  */
 
 import { existsSync } from 'node:fs';
@@ -31,13 +31,13 @@ import {
   defaultFolderAccess,
   filesBelow,
   foldersTo,
-  isAsMade,
   isBelow,
+  isRemovableFolder,
   type Layout,
   missingFolders,
 } from './folder.js';
 import { Holdings } from './holdings.js';
-import { followLinks, hasPlaces, leadsElsewhere, placesOf, type Surroundings, withPresentPaths } from './links.js';
+import { followLinks, hasSamePlaces, leadsElsewhere, placesOf, type Surroundings, withPresentPaths } from './links.js';
 import { removeSpares } from './spares.js';
 
 const pick = (files: FileSet, paths: readonly string[]): FileSet => readSet(paths, (path) => files[path] ?? null);
@@ -56,7 +56,7 @@ export class SiteFiles {
   readonly #reader = new FileReader();
   #record = emptyRecord;
 
-  /** @param access only for a caller that writes */
+  /** @param access needed only by a caller that writes files */
   constructor(scope: Scope, context: FilesContext, access = keepingAccess) {
     this.#access = access;
     this.#scope = scope;
@@ -82,14 +82,14 @@ export class SiteFiles {
     return [...this.#scope.files, this.#scope.folder ?? []].flat().join(', ');
   }
 
-  /** Changes nothing. */
+  /** Reads the record, and writes nothing to the disk. */
   async readRecord(): Promise<void> {
     const stored = withPresentPaths(await readRecord(this.#context.folder, this.#scope.files), this.#scope);
     const isClaimed = this.#claims();
     this.#record = this.holdings.adopt(stored, (path) => leadsElsewhere(stored, path) || isClaimed(realPathOf(path)));
   }
 
-  /** Returns a test of whether a rule has a real path, under whatever name. */
+  /** Returns a function that tests whether any rule manages a real path, under whatever name. */
   #claims(): Surroundings['isClaimed'] {
     const { ruleFiles = [], ruleFolders = [] } = this.#context;
     const folders = [this.#scope.folder ?? [], ruleFolders].flat().map(realPathOf);
@@ -97,13 +97,13 @@ export class SiteFiles {
     return (real) => files.has(real) || folders.some((each) => isBelow(each, real));
   }
 
-  /** Returns a test of whether a path of the rule leads elsewhere than it does now. */
+  /** Returns a function that tests whether a path of the rule has been pointed elsewhere since this call. */
   watchPlaces(): () => boolean {
     const now = placesOf(emptyRecord, this.#scope);
-    return () => !hasPlaces(now, this.#scope);
+    return () => !hasSamePlaces(now, this.#scope);
   }
 
-  /** If the previous process was killed before the end of a reload, the set that was loaded last returns. */
+  /** If the previous process was killed before the end of a reload, restores the set that was loaded last. */
   async finishInterrupted(): Promise<void> {
     const due = this.#record.isReloadDue ? this.#complete(this.loaded) : undefined;
     if (due !== undefined) await this.write(due);
@@ -117,20 +117,20 @@ export class SiteFiles {
     return this.#reader.read(new Set([...this.paths, ...more]), (path) => this.holdings.rootOf(this.#record, path));
   }
 
-  /** The recorded set of this content, unless a copy of its files is lost. */
+  /** The recorded set for this data; undefined if there is none, or if the copy of one of its files is lost. */
   saved(key: string, data: unknown): SavedSet | undefined {
     const set = this.#complete(this.#record.sets[key] ?? this.#record.sets[legacyKeyOf(data)]);
     return set && { ...set, data };
   }
 
-  /** Whether the program must load this set, because the disk or the loaded set has something else. */
-  isOther(set: SavedSet): boolean {
+  /** Whether the program must load this set, because it differs from the disk or from the loaded set. */
+  needsLoading(set: SavedSet): boolean {
     const files = this.filesOf(set);
     if (hasOtherContents(files, this.filesOf(this.loaded ?? set)) || this.hasOtherFolders(set)) return true;
     return differingPaths(files, this.read(Object.keys(files))).length > 0;
   }
 
-  /** Whether the empty subfolders of this set are not those of the loaded one, or one of them is missing. */
+  /** Whether this set has other empty subfolders than the loaded set, or one of them is missing on the disk. */
   hasOtherFolders(set: SavedSet | undefined): boolean {
     const [wanted, loaded] = [set, this.loaded].map((each) => each?.emptyFolders?.join('\0') ?? '');
     return wanted !== loaded || this.#missingEmptyFolders(set).length > 0;
@@ -145,7 +145,7 @@ export class SiteFiles {
     return missingFolders(this.#scope.folder ?? '', [], this.#emptyFoldersOf(set));
   }
 
-  /** Whether the agent has put a link at this path, as part of a set or as an original that has returned. */
+  /** Whether the agent has put a link at this path, as part of a set or as a restored original. */
   hasWrittenLink(path: string): boolean {
     const { sets, originals } = this.#record;
     return [originals, ...Object.values(sets).map(({ files }) => files)].some(
@@ -174,11 +174,11 @@ export class SiteFiles {
     const originals = { ...inherited, ...record.originals };
     const sets = { ...setsToKeep(record, passed), [previousKey]: previous, [key]: set };
     const next = { ...record, ...fields, ...placesOf(record, this.#scope), originals, sets, loaded: previousKey };
-    await this.#switch(set, present, { ...next, dropped: this.holdings.droppedBeside(record, set) }, wayBack);
+    await this.#switch(set, present, { ...next, dropped: this.holdings.stillDropped(record, set) }, wayBack);
     return previousKey;
   }
 
-  /** Installs a recorded set, also if the record cannot be written. */
+  /** Installs a recorded set, even if the record cannot be written. */
   async returnTo(key: string, given: SavedSet, isReloadDue: boolean, wayBack: Exclude<WayBack, 'required'>) {
     const set = await this.#atPresentPlaces(given, key);
     const record = this.#record;
@@ -187,23 +187,26 @@ export class SiteFiles {
     return this.#switch(set, present, { ...next, isReloadDue: record.isReloadDue || isReloadDue }, wayBack);
   }
 
-  /** Installs a recorded set, and leaves the loaded one as it is. */
+  /** Installs a recorded set without marking it as loaded. */
   async write(given: SavedSet | undefined): Promise<void> {
     const set = given && (await this.#atPresentPlaces(given, given.revision ? '' : noConfig.key));
     return this.#switch(set, this.read(this.holdings.deliveredBy(this.#record, set)), this.#record, 'none');
   }
 
-  /** Call this when the program has the files of this set. */
+  /** Call this when the program has loaded the files of this set. */
   async markLoaded(key: string): Promise<void> {
     const set = this.#record.sets[key];
     this.#removeLeftSpares();
-    // The original is still in the record if its copy fails.
+    // If an original cannot be copied, it must stay in the record.
     const isKept = await succeeds(this.keeper.keepOriginals(this.holdings.displacedBy(this.#record, set)));
     const record = isKept ? this.holdings.release(this.#record, set, existsSync) : this.#record;
     await this.save({ ...record, loaded: key, isReloadDue: false });
   }
 
-  /** The record is about to forget the files that links have left. Files that the rule still has may lie beside them. */
+  /**
+   * Removes the spares of former link targets, which the record is about to forget. The spares of the rule's other files in the
+   * same folders are kept.
+   */
   #removeLeftSpares(): void {
     const [sets, { dropped = {} }] = [Object.values(this.#record.sets), this.#record];
     const left = Object.keys(dropped).filter((path) => sets.every(({ files }) => !files[path]));
@@ -214,7 +217,9 @@ export class SiteFiles {
     removeSpares(this.#context.name, this.layout, left, kept);
   }
 
-  /** The files as they were before the agent, or before a first config that has failed. Undefined if it manages none. */
+  /**
+   * The files as they were before the agent, or before a first config that has failed. Undefined if the agent manages no file.
+   */
   async originals(hasFailed: boolean): Promise<SavedSet | undefined> {
     const { originals, sets, loaded } = this.#record;
     if (Object.keys(originals).length === 0 && (loaded === null || this.#scope.folder === undefined)) return undefined;
@@ -228,9 +233,12 @@ export class SiteFiles {
     return (hasFailed ? sets[noConfig.key] : undefined) ?? { revision: '', files: {} };
   }
 
-  /** If somebody has pointed a path elsewhere, the next write takes that file over, and gives the former one back. */
+  /**
+   * If somebody has pointed a path elsewhere, updates the record, so that the next write takes over the new target and restores
+   * the old one.
+   */
   async followLinks() {
-    if (this.#record.loaded === null || hasPlaces(this.#record, this.#scope)) return undefined;
+    if (this.#record.loaded === null || hasSamePlaces(this.#record, this.#scope)) return undefined;
     const followed = followLinks(this.#record, this.#scope, {
       isClaimed: this.#claims(),
       accessOf: (path, present) => this.#access.accessOf(path, present),
@@ -246,7 +254,9 @@ export class SiteFiles {
     return followed ? { ...set, files: followed.adapted(key, set.files) } : set;
   }
 
-  /** Call this when the originals are back. The guard may still return to the sets that have passed. */
+  /**
+   * Clears the record once the originals are restored. The sets that have passed are kept, because the guard may return to them.
+   */
   async forget(passed: readonly string[]): Promise<void> {
     const { suspects, scope, dropped } = this.#record;
     const { [noConfig.key]: _released, ...sets } = setsToKeep(this.#record, passed);
@@ -269,12 +279,12 @@ export class SiteFiles {
   drift(): readonly string[] {
     const { loaded, isReloadDue } = this.#record;
     if (loaded === null || isReloadDue) return [];
-    // The read fails if something that is not a readable file has taken the place of one.
+    // The read fails if a file was replaced by something unreadable. All paths then count as drifted.
     const files = tryOr(() => differingPaths(this.filesOf(this.loaded), this.read()), undefined) ?? this.paths;
     return [...files, ...this.#missingEmptyFolders(this.loaded)];
   }
 
-  /** A full disk must neither prevent the return to good files, nor reject files that are already loaded. */
+  /** Only logs a failure: a full disk must neither prevent the return to good files, nor reject files that are already loaded. */
   async save(record: RuleRecord): Promise<void> {
     const { folder, name, log } = this.#context;
     this.#record = await writeRecord(folder, record).catch((error: unknown) => {
@@ -283,7 +293,7 @@ export class SiteFiles {
     });
   }
 
-  /** Either the disk and the record have the set afterwards, or both are as they were. */
+  /** Installs a set and stores the record. If that fails, both the disk and the record are put back as they were. */
   async #switch(set: SavedSet | undefined, present: FileSet, next: RuleRecord, wayBack: WayBack): Promise<void> {
     const before = this.#record;
     const delivered = Map.groupBy(this.holdings.deliveredBy(before, set), (path) => this.holdings.rootOf(before, path));
@@ -314,7 +324,7 @@ export class SiteFiles {
         editsIn(pick(present, Object.keys(wanted)), [wanted, pick(present, takenOver)], [before, taken]),
       );
     } catch (error) {
-      // If the earlier files cannot return either, the record must keep saying that the disk is in between.
+      // If the earlier files cannot be restored either, keep the new record, which says that the change is unfinished.
       const undo = async () => this.#install(this.layoutFor(loaded), present, this.read(Object.keys(present)));
       if (await succeeds(undo())) await this.save({ ...before, sets: taken.sets });
       throw error;
@@ -347,13 +357,15 @@ export class SiteFiles {
     const [record, { folderAccess }] = [this.#record, this.#access];
     return {
       rootOf: (path) => this.holdings.rootOf(record, path),
-      made: [...record.made, ...this.#emptiedBy(set)].filter((folder) => isAsMade(folder, folderAccess)),
+      made: [...record.made, ...this.#emptiedBy(set)].filter((folder) => isRemovableFolder(folder, folderAccess)),
       emptyFolders: this.#emptyFoldersOf(set),
       folderAccess,
     };
   }
 
-  /** The subfolders that were taken over with their files, and that this set leaves without any. They go like the agent's own. */
+  /**
+   * The subfolders that were taken over with their files, and that this set leaves empty. They are removed like the agent's own.
+   */
   #emptiedBy(set: SavedSet | undefined): readonly string[] {
     const folders = this.#foldersOf(this.holdings.displacedBy(this.#record, set));
     if (folders.size === 0) return [];
@@ -365,7 +377,7 @@ export class SiteFiles {
   /** The subfolders that a change may remove, if it takes all their files away. */
   get removableFolders(): ReadonlySet<string> {
     const all = [...this.#record.made, ...this.#foldersOf(this.#record.originals)];
-    return new Set(all.filter((folder) => isAsMade(folder, this.#access.folderAccess)));
+    return new Set(all.filter((folder) => isRemovableFolder(folder, this.#access.folderAccess)));
   }
 
   #foldersOf(files: FileSet): ReadonlySet<string> {
@@ -386,11 +398,11 @@ export class SiteFiles {
 
 export const isFirstConfig = (passed: readonly string[]): boolean => passed.every((each) => each === noConfig.key);
 
-/** The files to be replaced whose contents are neither recorded nor among the `known` ones. */
+/** Finds the hand edits: the files to be replaced whose contents are neither recorded nor among the `known` ones. */
 function editsIn(present: FileSet, known: readonly FileSet[], records: readonly RuleRecord[]): FileSet {
   const all = [...known, ...records.map(({ originals }) => originals)];
   const isLeft = (path: string): boolean => records.some(({ dropped = {} }) => path in dropped);
-  // A file that a link has left has contents that the record knows under the link's path.
+  // The contents of a link's former target are recorded under the link's path, so compare them by hash alone.
   const rendered = new Set(Object.keys(present).some(isLeft) ? records.flatMap(renderedHashes) : []);
   const isEdit = (path: string): boolean =>
     Boolean(present[path]) &&
@@ -405,7 +417,10 @@ const renderedHashes = ({ sets }: RuleRecord) =>
     revision ? Object.values(files).map((each) => each?.sha256) : [],
   );
 
-/** Sets from an upgraded record have no revision and other keys, so they stay while a content that has passed lacks its own set. */
+/**
+ * The sets that have passed. Sets from an upgraded record have no revision and other keys, so they are all kept as long as some
+ * data that has passed lacks a set of its own.
+ */
 function setsToKeep({ sets }: RuleRecord, passed: readonly string[]): RuleRecord['sets'] {
   const isMissing = passed.some((key) => key !== noConfig.key && sets[key] === undefined);
   return Object.fromEntries(

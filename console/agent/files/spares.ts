@@ -1,7 +1,7 @@
 /**
- * A hidden folder beside a rule's files. It holds each new file until that is renamed into place, and a hard link to each
- * replaced one, so that going back needs no free space. It lies in the program's folder because a service may write there only
- * through a mount of its own, which neither a link nor a rename can leave.
+ * Spares are files in a hidden folder beside a rule's files: each new file until it is renamed into place, and a hard link to
+ * each replaced file, so that going back needs no free space. The hidden folder is inside the program's folder, because the
+ * service writes there through a separate mount, and neither a hard link nor a rename can cross mounts.
  */
 
 import { closeSync, existsSync, linkSync, mkdirSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
@@ -12,24 +12,24 @@ import { ignoringErrors, tryOr } from '../../../messaging/util/try-or.js';
 import { type FileSet, type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
 import { entryAt, foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
 
-/** A program that reads subfolders too skips a name with a dot at its beginning, or with a tilde at its end. */
+/** Names begin with a dot and end with a tilde, so that a program that also reads subfolders skips them. */
 const ownName = /^\.([0-9a-f]{16})-.+~$/;
 const idOf = (path: string, contents = ''): string => sha256Of(`${path}\0${contents}`).slice(0, 16);
 
-/** Identifies the spare of a version, or without one, that of a folder. */
+/** The id of the spare for a file version or, without `version`, for a folder. */
 const spareIdOf = (path: string, version?: FileVersion): string => idOf(path, version?.sha256);
 
 export class Spares {
   readonly #root: string | undefined;
   readonly #path: string;
   #descriptor: number | undefined;
-  /** The names that were there at the first look, by their id. */
+  /** The names in the hidden folder when it was first read, by their id. */
   #found: Map<string | undefined, string[]> | undefined;
 
   /** @param root as for {@link reach} */
   constructor(root: string | undefined, parent: string, rule: string) {
     this.#root = root;
-    // The agent may have got another user during a probation, and cannot enter the folder of the earlier one.
+    // The name includes the user: the agent's user may change during a probation, and cannot enter the previous user's folder.
     const user = process.geteuid?.();
     this.#path = join(parent, spareFolderOf(user ? `${rule}-${user}` : rule));
   }
@@ -46,12 +46,12 @@ export class Spares {
     );
   }
 
-  /** A free name for the new contents of a path. `find` never returns it, because a kill may have left it unsynced. */
+  /** An unused path for a file's new contents. `find` never returns it, because a kill may have left the file unsynced. */
   forNew(path: string): string {
     return this.#free(`.${idOf(path, 'new')}-new~`);
   }
 
-  /** A free name under which `find` looks for this version. */
+  /** An unused path under which `find` looks for this version. */
   forKept(path: string, version: FileVersion): string {
     return this.#free(`.${spareIdOf(path, version)}-${version.mode}-${version.uid}-${version.gid}~`);
   }
@@ -62,7 +62,7 @@ export class Spares {
     return tryOr(() => reach(this.#root, path, (entry) => linkSync(entry, kept)) ?? true, false);
   }
 
-  /** Where an empty subfolder waits. Without `creates`, this fails if the hidden folder does not exist. */
+  /** The path at which an empty subfolder is kept. Without `creates`, this fails if the hidden folder does not exist. */
   forFolder(path: string, { creates = false } = {}): string {
     return join(this.#open(creates), `.${spareIdOf(path)}-folder~`);
   }
@@ -93,7 +93,7 @@ export class Spares {
     return entry;
   }
 
-  /** The mode keeps a file private that a subfolder has protected. */
+  /** The hidden folder is private, because it may hold a file that only the mode of its subfolder has protected. */
   #open(creates = false): string {
     this.#descriptor ??= reach(this.#root, this.#path, (entry) => {
       if (creates && !existsSync(entry)) mkdirSync(entry, 0o700);
@@ -103,7 +103,7 @@ export class Spares {
   }
 }
 
-/** The hidden folders that one piece of work uses. */
+/** The hidden folders that one operation has opened. */
 export class SpareFolders {
   readonly #rule: string;
   readonly #all = new Map<string, Spares>();
@@ -122,8 +122,8 @@ export class SpareFolders {
 }
 
 /**
- * Removes the spares beside `paths`, except those from which `kept` could return.
- * @param kept only the files that differ from those in place
+ * Removes the spares beside `paths`, except those that are needed to restore the `kept` sets.
+ * @param kept the sets, reduced to the files that differ from those in place
  * @param keptFolders the empty subfolders of those sets
  */
 export function removeSpares(

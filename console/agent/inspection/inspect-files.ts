@@ -1,4 +1,4 @@
-/** What an inspection shows of the files of a rule. It has no contents of a private or a foreign file. */
+/** Describes the files of a rule for an inspection. The contents of private and of foreign files are never included. */
 import { isUtf8 } from 'node:buffer';
 import { basename } from 'node:path';
 import { lineDiff } from '../../../messaging/rules/model/line-diff.js';

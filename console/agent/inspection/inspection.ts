@@ -8,14 +8,14 @@ import type { Filter } from './inspect-files.js';
 
 const linesKeptMax = 40;
 
-/** Has every level, whatever the log level of the router is. */
+/** Keeps the last log entries of every level, whatever the router's log level is. */
 export class RecentLog {
   readonly #entries: (LogEntry & { readonly atMs: number })[] = [];
 
-  /** Returns a log that also writes here. */
+  /** Returns a log that writes both to `log` and to this buffer. */
   tee(log: RouterLog): RouterLog {
     return (level, message, fields = {}) => {
-      // Each inspection is logged, and repeated ones must not displace the lines that the operator looks for.
+      // Collapse repeated entries. Each inspection is logged, and must not displace the lines that the operator looks for.
       const last = this.#entries.at(-1);
       if (last?.message === message && isDeepStrictEqual(last.fields, fields)) this.#entries.pop();
       this.#entries.push({ at: Date.now(), atMs: performance.now(), level, message, by: {}, fields });
@@ -34,17 +34,17 @@ export class RecentLog {
   }
 }
 
-/** Ever shorter forms. */
+/** Size limits, tried in this order until the inspection fits. */
 const forms = [
   { characters: 1_000, items: 40, lines: 200 },
   { characters: 400, items: 20, lines: 40 },
   { characters: 200, items: 5, lines: 12 },
   { characters: 100, items: 2, lines: 0 },
 ];
-/** This form fits for the largest number of rules. */
+/** With these limits, an inspection fits even with the maximum number of rules. */
 const shortestForm = { characters: 0, items: 0, lines: 0 };
 
-/** Pure. The counts stay, so a reader sees what is left out. */
+/** Shortens an inspection until it fits into one message. The counts stay, so a reader sees how much is left out. Pure. */
 export function bounded(whole: Inspection): Inspection {
   const shortened = forms.values().map((form) => inForm(whole, form));
   return shortened.find((each) => jsonBytes(each) <= inspectionBytesMax) ?? inForm(whole, shortestForm);

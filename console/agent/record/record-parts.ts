@@ -12,7 +12,7 @@ import { sha256Of } from '../files/file-version.js';
 const partBytesMin = 2_048;
 const partName = /^[0-9a-f]{64}\.json\.gz$/;
 
-/** Writes the parts into `folder`. In the result, the name of its file stands for each. */
+/** Writes each long value to a file in `folder`, and replaces the value with that file's name in the result. */
 export async function splitParts({ sets, ...others }: { readonly sets: object }, folder: string) {
   const parts = new Set<string>();
   const split = async (values: object) => {

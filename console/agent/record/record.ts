@@ -1,6 +1,7 @@
 /**
- * The sets of files that the agent may return to. Large contents are files, named by their hash. Small ones are in the
- * record itself, where they need no sync of their own. Those that the router has stored anyway are only named.
+ * The record of the sets of files that the agent may restore. Large contents are stored in files named by their hash. Small
+ * contents are in the record itself, where they need no sync of their own. Contents that the router already stores are only
+ * referenced.
  */
 
 import { promises } from 'node:fs';
@@ -31,11 +32,11 @@ const savedSetSchema = z.object({
   data: z.unknown().optional(),
   /** For each type, its data before its newest change; null if there was none. */
   earlier: z.record(z.string(), z.unknown()).optional(),
-  /** The types whose earlier data gives these files too. */
+  /** The types whose earlier data renders to the same files. */
   unchanged: z.array(z.string()).optional(),
   /** Null stands for a file that was taken over, and is deleted. */
   files: fileSetSchema,
-  /** The deleted files that the last good data has never had. They stay held, because going back to it restores them. */
+  /** The deleted files that the last good data never had. They stay held, because going back to that data restores them. */
   deletedEarly: z.array(z.string()).optional(),
   /** Relative to the rule's folder. */
   emptyFolders: z.array(z.string()).optional(),
@@ -46,33 +47,38 @@ const scopeSchema = z.object({ files: z.array(z.string()).readonly(), folder: z.
 export type Scope = Readonly<z.infer<typeof scopeSchema>>;
 
 const recordSchema = z.object({
-  /** Each file before the agent first changed it. It returns when the router has no config for the rule. */
+  /** Each file as it was before the agent first changed it. It is restored when the router has no config for the rule. */
   originals: fileSetSchema,
   /** The real path of each file and of the folder that the rule names. Absent before 0.13.0. */
   places: z.record(z.string(), z.string()).optional(),
-  /** Where each of those files pointed; empty if it was no link. */
+  /** The link target of each file that the rule names; empty if the file was not a link. */
   links: z.record(z.string(), z.string()).optional(),
-  /** By the key of their content. */
+  /** The saved sets, by the key of their data. */
   sets: z.record(z.string(), savedSetSchema),
   /** The key of the set that the program has loaded last; null while the agent manages no file. */
   loaded: z.string().nullable(),
   /** Set before the first file is replaced, because after a kill the files alone would look as if they were loaded. */
   isReloadDue: z.boolean(),
-  /** The keys of configs that a running program was given, and that have not passed. If it is down, they are no fix. */
+  /**
+   * The keys of configs that a running program was given, and that have not passed. If the program is down, these configs may be
+   * the cause, so they are not left in place as a fix.
+   */
   suspects: z.array(z.string()).optional(),
   folder: z
     .object({
       held: z.array(z.string()),
-      /** The paths whose originals do not return. Since 0.13.0, the sets say that themselves, and only 0.12.0 needs the list. */
+      /** The paths whose originals are not restored. Only 0.12.0 needs this list, because the sets record that since 0.13.0. */
       settled: z.array(z.string()),
       made: z.array(z.string()),
     })
     .optional(),
   /** For each file of the folder that was taken over, a hash of what the data had put into the folder until then. */
   takenFrom: z.record(z.string(), z.string()).optional(),
-  /** What the rule has named at the last start. Absent before 0.13.0. */
+  /** The files and the folder that the rule named at the last start. Absent before 0.13.0. */
   scope: scopeSchema.optional(),
-  /** The files of saved sets that the rule no longer names, each with its former folder, or else an empty text. */
+  /**
+   * The files of saved sets that the rule no longer names. The value is the file's former rule folder, or empty if it had none.
+   */
   dropped: z.record(z.string(), z.string()).optional(),
 });
 type StoredRecord = z.infer<typeof recordSchema>;
@@ -117,11 +123,11 @@ export async function readRecord(folder: string, paths: readonly string[]): Prom
   if (text === undefined) return emptyRecord;
   const value = tryOr(() => joinParts(parseOrUndefined(text), join(folder, 'contents')), undefined);
   const stored = recordSchema.safeParse(value).data ?? upgradeRecord(value, paths);
-  // A damaged record may have said that a reload is due. The present files are then the only ones to return to.
+  // The damaged record may have had a reload due, so assume that it had. Only the present files are left as originals.
   return stored ? fromStored(stored) : { ...emptyRecord, originals: readSet(paths), isReloadDue: true };
 }
 
-/** Writes the contents before the record that names them, and then removes all others. Returns the record as stored. */
+/** Writes the contents, then the record that names them, and then removes unused contents. Returns the record as stored. */
 export async function writeRecord(folder: string, record: RuleRecord): Promise<RuleRecord> {
   const contents = join(folder, 'contents');
   const large = new Map<string, Buffer | undefined>();
@@ -157,7 +163,7 @@ export async function writeRecord(folder: string, record: RuleRecord): Promise<R
   return stored;
 }
 
-/** Takes the bytes of each file from its copy, or else from the file itself. They are absent unless their hash is right. */
+/** Fills in the bytes of each file from its saved copy, or else from the file itself. Bytes with the wrong hash are left out. */
 export function withContents(
   { folder, blocks = noBlocks }: { readonly folder: string; readonly blocks?: Blocks },
   files: FileSet,
@@ -174,7 +180,10 @@ export function withContents(
   });
 }
 
-/** Whether data has given the file these contents. A set without a revision was read from the disk, and proves nothing. */
+/**
+ * Whether the agent has rendered these contents for the path. A set without a revision was read from the disk, and does not
+ * count.
+ */
 export function hasRendered({ sets }: RuleRecord, path: string, version: FileVersion | null = null): boolean {
   return (
     version !== null && Object.values(sets).some((set) => set.revision && set.files[path]?.sha256 === version.sha256)

@@ -125,7 +125,7 @@ export const rulesSchema: z.ZodType<ApplyRules> = z
     return rules;
   });
 
-/** The files and the types that two rules name, and the names that no rule can have. */
+/** Finds the files and the types that two rules both name, and the rule names that are not allowed. */
 export function conflictsIn(rules: ApplyRules): readonly { readonly path: string[]; readonly message: string }[] {
   const conflicts: { path: string[]; message: string }[] = [];
   const owners = new Map([[rulesType, 'the agent itself']]);
@@ -134,7 +134,7 @@ export function conflictsIn(rules: ApplyRules): readonly { readonly path: string
       if (owners.has(what)) conflicts.push({ path: [name, key], message: `${message} ${owners.get(what)}` });
       owners.set(what, name);
     };
-    // The name is that of a folder in the data directory.
+    // A rule's name becomes the name of a folder in the data directory.
     if (name === '.' || name === '..') conflicts.push({ path: [name], message: 'cannot be the name of a rule' });
     for (const each of files) claim(each.path, 'file', `${files.length > 1 ? `${each.path} ` : ''}is also the file of`);
     for (const type of [types].flat()) claim(type, 'types', `has ${type}, which already belongs to`);

@@ -5,7 +5,7 @@ export interface FileRule {
   /** An absolute path. */
   readonly path: string;
   readonly render?: string | undefined;
-  /** In place of `render`: the path of the text that is the file. It begins with the type if the rule has `types`. */
+  /** In place of `render`: the path of the field that holds the file's text. It begins with the type if the rule has `types`. */
   readonly field?: string | undefined;
   readonly mode?: number | undefined;
   /** `USER`, `USER:GROUP` or `:GROUP`, by name or by number. */
@@ -44,7 +44,10 @@ export const defaultTimeoutMs = 15_000;
 /** The rules by name. */
 export type ApplyRules = Readonly<Record<string, ApplyRule>>;
 
-/** What `check` sees. The copy of a rule's only file hides nothing else of the rule, so it serves where `real` is impossible. */
+/**
+ * Whether `check` sees the real paths or copies. A rule with a single file falls back to a copy if real paths are impossible,
+ * because the check then misses no other file of the rule.
+ */
 export function checkPathsOf({ check, checkPaths, folder, files }: ApplyRule): 'real' | 'real-if-possible' | 'copies' {
   if (check === undefined) return 'copies';
   return checkPaths ?? (folder === undefined && files.length === 1 ? 'real-if-possible' : 'real');
@@ -67,7 +70,7 @@ export const claimsOf = (rules: ApplyRules) => ({
 
 export const typesOf = ({ types }: ApplyRule): readonly string[] => [types].flat();
 
-/** Does not depend on how the rule is written, or on where. */
+/** A hash of the parsed rule, which depends neither on the rule's formatting nor on the file that defines it. */
 export const hashOfRule = (rule: ApplyRule): string => dataHashOf(JSON.parse(JSON.stringify(rule))).slice(0, 12);
 
 export const pathsOf = (rule: ApplyRule): readonly string[] =>

@@ -1,4 +1,4 @@
-/** The config that delivers rules: its type, and the way from its data to the rules. */
+/** The config that delivers rules: its type, and the functions that extract and parse the rules in its data. */
 import type { Blocks } from '../../../messaging/contents/read.js';
 import { decodeText } from '../../../messaging/files/text-file.js';
 import { plainWords } from '../../../messaging/util/schema-problem.js';
@@ -60,7 +60,9 @@ export function parseRules(bytes: Buffer): ApplyRules {
   return rules;
 }
 
-/** The rules themselves take one of a router's configs. @throws QuorateError `invalid-config` */
+/**
+ * Checks the limit on a router's config types, of which the rules config itself uses one. @throws QuorateError `invalid-config`
+ */
 export function refuseTooManyTypes(rules: ApplyRules): void {
   const count = Object.values(rules).flatMap(typesOf).length;
   if (count >= configTypesReportedMax)
@@ -72,7 +74,7 @@ function parseWithRemedy(text: string): ConfigFile {
   try {
     return parseConfigFile(text, title, new Set([key]));
   } catch (error) {
-    // The text can be read, so it has a further setting.
+    // If the text parses with all keys allowed, the error was caused by a setting other than the rules.
     parseConfigFile(text, title, null);
     throw invalid(`${error instanceof Error ? error.message : error} in delivered rules, which have only \`${key}\``);
   }

@@ -17,7 +17,7 @@ const script = 'cat | { printf %s "$SIGNATURE" | ssh-keygen -Y "$@" -s /dev/fd/3
 
 export const signingCommand = `ssh-keygen -Y sign -n ${namespace} -f KEY <rules.yaml >rules.yaml.sig`;
 
-/** @throws QuorateError `check-failed` if the program has given no verdict */
+/** Runs `ssh-keygen -Y`. @throws QuorateError `check-failed` if it is missing or does not finish */
 function keygen(words: readonly string[], { rules, signature }: SignedRules, zone = 'UTC0') {
   const { promise, resolve, reject } = Promise.withResolvers<{ isOk: boolean; output: string; said: string }>();
   const env = { PATH: process.env['PATH'], TZ: zone, SIGNATURE: signature };
@@ -90,7 +90,7 @@ export async function verifySignature(signed: SignedRules, signers: string, at =
   );
 }
 
-/** `find-principals` names only those of the first line with a key, which may be for another namespace. */
+/** `find-principals` returns only the principals of the first line with a key, and that line may be for another namespace. */
 function principalsOfRepeatedKeys(signers: string): readonly string[] {
   const lines = [...signers.matchAll(/^\s*"?([^\s"#]+).*?\s(AAAA\S+)/gm)];
   const repeated = [...Map.groupBy(lines, ([, , key]) => key).values()].filter(({ length }) => length > 1);
@@ -98,8 +98,8 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
 }
 
 /**
- * OpenSSH before 9.1 takes only local times, and many versions read them as if there were no summer time. So it runs in a zone
- * with a fixed offset, whose sign POSIX writes the other way round.
+ * OpenSSH before 9.1 accepts only local times, and many versions ignore daylight saving time. So ssh-keygen runs in a zone with a
+ * fixed offset. POSIX writes the sign of that offset the other way round.
  */
 function localTime(at: number): { readonly time: string; readonly zone: string } {
   const local = Temporal.Instant.fromEpochMilliseconds(at).toZonedDateTimeISO(Temporal.Now.timeZoneId());

@@ -1,7 +1,10 @@
 import { readTextFile } from '../../../messaging/files/text-file.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 
-/** Principals, any options, and a public key. ssh-keygen skips a line that it cannot read, so it would only show in a rejection. */
+/**
+ * Principals, any options, and a public key. ssh-keygen silently skips a malformed line, so without this test the mistake would
+ * show only when rules are rejected.
+ */
 const signerLine = /^\s*("[^"]+"|\S+)\s+(.*\s)?(ssh|ecdsa|sk)-\S+\s+AAAA\S+/;
 
 /** Returns the text of a file of allowed signers, as ssh-keygen reads it. @throws QuorateError `invalid-config` */

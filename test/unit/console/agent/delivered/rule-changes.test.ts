@@ -1,6 +1,10 @@
 import test from 'ava';
 import * as fc from 'fast-check';
-import { orphanedBy, ruleChanges, strandedBy } from '../../../../../console/agent/delivered/rule-changes.js';
+import {
+  missingConfigProblem,
+  renameAndMoveProblem,
+  ruleChanges,
+} from '../../../../../console/agent/delivered/rule-changes.js';
 import { rulesSchema } from '../../../../../console/agent/rules/rule-schema.js';
 import { drawn } from '../../../../support/texts.js';
 
@@ -46,7 +50,9 @@ for (const [title, types, configured, missing] of [
 ] as const)
   test(`a rule of several types is ${missing ? 'refused' : 'accepted'} if ${title}`, (t) => {
     const rulesOf = (names: string) => rulesSchema.parse({ web: { ...web, types: names.split(' ') } });
-    const problem = orphanedBy(rulesOf('main files'), rulesOf(types), (type) => configured.split(' ').includes(type));
+    const problem = missingConfigProblem(rulesOf('main files'), rulesOf(types), (type) =>
+      configured.split(' ').includes(type),
+    );
     t.is(problem?.split('no config of ')[1], missing);
   });
 
@@ -78,12 +84,12 @@ test('rules that pass leave each file of a running program to a rule with a conf
         !next.some((each) => each.name === own.name || each.file === own.file),
     );
     t.is(
-      orphanedBy(was ?? {}, will ?? {}, hasConfig) !== undefined,
+      missingConfigProblem(was ?? {}, will ?? {}, hasConfig) !== undefined,
       isOrphaned,
       JSON.stringify({ present, next, configured }),
     );
     t.is(
-      strandedBy(was ?? {}, will ?? {}, hasConfig) !== undefined,
+      renameAndMoveProblem(was ?? {}, will ?? {}, hasConfig) !== undefined,
       isStranded,
       JSON.stringify({ present, next, configured }),
     );

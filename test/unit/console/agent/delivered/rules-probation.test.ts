@@ -1,8 +1,8 @@
 import test from 'ava';
 import {
-  chargedIn,
-  harmIn,
+  firstHarm,
   trialOf,
+  typesChargedToRules,
   type WatchedProgram,
 } from '../../../../../console/agent/delivered/rules-probation.js';
 
@@ -79,7 +79,7 @@ for (const [title, { before, after, harm, isStaged = false, hasGoneBack, earlier
     const arrival = { changed: ['web'], isStaged, last: undefined };
     const last = earlier && trialOf({ ...arrival, id: earlier[1], programs: programsOf(earlier[0]) });
     const trial = trialOf({ ...arrival, id: 'id', programs: programsOf(before), last });
-    t.is(harmIn(trial, programsOf(after), !hasGoneBack), harm && `the rule ${harm}`);
+    t.is(firstHarm(trial, programsOf(after), !hasGoneBack), harm && `the rule ${harm}`);
   });
 
 test('a changed program is charged to the rules while they run, and afterwards until it has recovered', (t) => {
@@ -94,7 +94,7 @@ test('a changed program is charged to the rules while they run, and afterwards u
   ] as const) {
     const programs = programsOf({ web: before, dns: 'well' });
     const trial = trialOf({ id: 'id', changed: ['web'], isStaged: false, last: undefined, programs });
-    const charged = chargedIn(trial, programsOf({ web: after, dns: 'ill' }), isRunning);
+    const charged = typesChargedToRules(trial, programsOf({ web: after, dns: 'ill' }), isRunning);
     t.deepEqual(charged, isCharged ? ['web'] : [], `${before}, ${after}, ${isRunning}`);
   }
 });
