@@ -85,7 +85,7 @@ export interface RequestOptions {
   readonly overridePolicy?: string;
   /** For a change of the model: one line that its history keeps, of up to 200 bytes. */
   readonly message?: string;
-  /** Routers apply the change also outside their windows. */
+  /** Routers apply the change at once, even outside their windows. */
   readonly now?: boolean;
   /** A controller whose highest protocol version is lower refuses the request with `unsupported-version`. */
   readonly versionMin?: number;

@@ -102,7 +102,7 @@ export const routerLimits = {
   slowReloadPauseMaxMs: 30 * 60_000,
   /** A health check that is this late is reported as held up. */
   heldUpAfterMs: 1_000,
-  /** So is the check of a healthy program that has not ended after this time. */
+  /** The check of a healthy program is also reported as held up if it is still running this long after it was due. */
   slowCheckMs: 5_000,
   /** After going back, an agent gives its program this long to recover before it tries the same data again. */
   recoveryWaitMs: 60_000,
@@ -136,9 +136,11 @@ export const routerLimits = {
   /** Maximum number of configs on probation to which a router can go back, besides the last good one. */
   probationsMax: 3,
   /** A router that waits for its window looks at the clock at least this often. */
-  windowLookMs: 10_000,
-  /** A program that has been unhealthy for this long, or for a shorter probation time, does not wait for its window. */
-  windowIllnessMs: 60_000,
+  windowPollMs: 10_000,
+  /**
+   * A program that has been unhealthy for this long, or for its probation time if that is shorter, does not wait for its window.
+   */
+  windowUnhealthyMaxMs: 60_000,
   /** The pause before a router asks again whether a change has `--now`, if no controller has answered. */
   urgencyRetryMs: 5_000,
   /** Maximum number of versions of a config that wait for a verdict. Older ones are reported as skipped. */

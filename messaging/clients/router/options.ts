@@ -39,7 +39,7 @@ export interface RouterOptions {
   readonly scope?: 'whole' | 'own';
   /** Types of index that this router understands. Default: both. */
   readonly indexTypes?: readonly IndexType[];
-  /** Only for the agent, which answers `quorate routers inspect` with it. */
+  /** Set only by the agent. Provides the answer to `quorate routers inspect`. */
   readonly inspect?: () => Inspection;
   readonly log?: RouterLog;
   readonly clock?: RouterClock;

@@ -27,7 +27,7 @@ import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, wi
 import { runsOriginals } from './originals.js';
 import { dataKeyOf, isVariant, revisionOf } from './variants.js';
 import type { WindowKeeper } from './window-keeper.js';
-import { keepsDataBack } from './window-rule.js';
+import { hasWaitingData } from './window-rule.js';
 import { relapseOf } from './withdrawn.js';
 
 export interface ConfigGuardOptions {
@@ -40,12 +40,12 @@ export interface ConfigGuardOptions {
   readonly needsModel: boolean;
   /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
-  /** Whether an undo brought the data that the model had at this position. Undefined if nobody says. */
+  /** Asks a controller whether the data at this position came from an undo. Undefined if no controller answers that. */
   readonly askAboutUndo: (position: Position, types?: readonly string[]) => Promise<UndoAnswer | undefined>;
   readonly window?: Pick<WindowKeeper, 'opensAt'>;
   readonly awaitsRules?: () => boolean;
   readonly isRuleOnTrial?: boolean | undefined;
-  /** Called after each look at the files, with the drift before it and after it. */
+  /** Called after each check of the files for drift, with the drift known before and the drift found now. */
   readonly onDrift?: (known: readonly string[], found: readonly string[]) => void;
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
@@ -71,9 +71,9 @@ export class ConfigGuard {
   #hasReportedHeldUp = false;
   /** Until then, another program's change may harm this one. */
   #watchedUntilMs = 0;
-  /** The keys that the handler was last told to keep ready; undefined if it has applied something since. */
+  /** The keys that were last passed to the handler's `keepReady`; undefined if the handler has applied something since. */
   #ready: readonly string[] | undefined;
-  /** The question whether the data that waits for the window has `--now`. */
+  /** The state of the request that asks a controller whether the waiting data was written with `--now`. */
   #urgency: { readonly wanted: unknown; isAnswered: boolean; retryAtMs: number } | undefined;
 
   constructor(options: ConfigGuardOptions) {
@@ -98,7 +98,10 @@ export class ConfigGuard {
     return this.#ran;
   }
 
-  /** How the program is, or undefined until the model is known. `refused`: its running data no longer gives usable files. */
+  /**
+   * The state of the program, or undefined until the model is known. `refused` means that its running data no longer renders to
+   * usable files.
+   */
   get standing():
     | { readonly state: 'running' | 'unhealthy' | 'refused'; readonly reason?: string | undefined }
     | undefined {
@@ -174,22 +177,22 @@ export class ConfigGuard {
     this.#enter(retryRefused(this.#state));
   }
 
-  /** The data that waits for the window, once a controller has said that it must. */
+  /** The data that waits for the window. Undefined until a controller has confirmed that it was not written with `--now`. */
   get waiting(): Content | undefined {
     const isAnswered = this.#urgency?.isAnswered === true && this.#urgency.wanted === this.#state.record.wanted;
-    return (isAnswered && keepsDataBack(this.#state, this.#context()) && this.#state.wanted) || undefined;
+    return (isAnswered && hasWaitingData(this.#state, this.#context()) && this.#state.wanted) || undefined;
   }
 
-  /** Lets the wanted data pass a closed window. */
+  /** Lets the wanted data be applied although the window is closed. */
   hurry(): void {
     this.#enter(withRecord(this.#state, { isUrgent: true }));
   }
 
-  /** Does not hold up the handlers' loop, because no controller may answer for a long time. */
+  /** Asks whether the waiting data has `--now`. The handlers' loop does not await this, because an answer may take very long. */
   async #askAboutUrgency(): Promise<void> {
     const { clock, calls, askAboutUndo, onChange } = this.#options;
     const { record, running, wanted } = this.#state;
-    if (record.wanted === null || !keepsDataBack(this.#state, this.#context())) return;
+    if (record.wanted === null || !hasWaitingData(this.#state, this.#context())) return;
     if (this.#urgency?.wanted === record.wanted && clock.now() < this.#urgency.retryAtMs) return;
     const urgency = { wanted: record.wanted, isAnswered: false, retryAtMs: Infinity };
     this.#urgency = urgency;
@@ -229,14 +232,14 @@ export class ConfigGuard {
     return task && this.#workOf(task);
   }
 
-  /** Whether it has new data to try now. */
+  /** Whether the guard has new data to try now. */
   get isDue(): boolean {
     const { phase, wanted } = this.#state;
     const task = phase.name === 'idle' && wanted !== null ? nextTask(this.#state, this.#context()) : undefined;
     return task !== undefined && !task.isRepeat && task.atMs <= this.#options.clock.now();
   }
 
-  /** A health check that need not be due. Undefined while it is unknown what the program runs. */
+  /** The work for an immediate health check, whether or not one is due. Undefined while it is unknown what the program runs. */
   check(): Work | undefined {
     return this.#state.running === null ? undefined : this.#workOf(routineCheck(0));
   }

@@ -55,9 +55,9 @@ export interface ApplyCall {
   readonly passed: readonly string[];
   /** The key of the last good data. */
   readonly good?: string | undefined;
-  /** The newest of those keys whose data is known to have been more than a stage of a rollout. */
+  /** The newest key in `passed` whose data the model has asked for outside a stage of a rollout. */
   readonly stable?: string | undefined;
-  /** Asks whether an undo has brought this data. Undefined if no controller says. */
+  /** Asks whether this data came from an undo. Undefined if no controller answers that. */
   readonly isUndo?: () => Promise<boolean | undefined>;
   /** The data of the newest of those keys. */
   readonly previousData?: unknown;
@@ -66,7 +66,10 @@ export interface ApplyCall {
   readonly isOutsideWindow?: boolean;
 }
 
-/** A handler whose result depends on more than the data: see variants.ts. It gets data with references, and reads only the files that it needs. */
+/**
+ * A handler whose result depends on more than the data: see variants.ts. Its data still contains references to stored files, so
+ * that the handler can read only the files that it needs.
+ */
 export interface RenderingHandler extends ConfigHandler {
   readonly rendering?: {
     /** Called once, before any other method. */
@@ -75,9 +78,9 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
-    /** The copies of edits by hand that were made since the last call. */
+    /** The paths of the copies of hand edits that were saved since the last call. */
     takeKeptEdits?(): readonly string[];
-    /** Names the keys to which a quick return must stay possible. There are none outside a probation. */
+    /** Tells the handler the keys of the data that it must be able to restore quickly. The list is empty outside a probation. */
     keepReady?(keys: readonly string[]): Promise<void>;
     /** The key of the data whose files the program has. */
     runningKey?(): Promise<string | undefined>;
@@ -104,9 +107,9 @@ export interface Supervisor {
   supervise(programs: Programs): void;
   /** Called when the model asks for other rules, which may be during a call of any handler. */
   expect(data: JsonMap | null): void;
-  /** Called whenever it has had its turn, and has no new data left to try. */
+  /** Called after each turn of the rules' handler that leaves no new data to try. */
   rest(): void;
-  /** That of the running rules, which replaces the handler's own. */
+  /** The probation time of the running rules, which replaces the handler's own. */
   readonly probationMs: number;
   /** See `changedByRules` in the report. */
   readonly changed: readonly string[] | undefined;
@@ -115,16 +118,16 @@ export interface Supervisor {
 }
 
 export interface ProgramState {
-  /** Whether the model has a config for it; undefined until the model is known. */
+  /** Whether the model has a config for the program; undefined until the model is known. */
   readonly hasConfig: boolean | undefined;
-  /** The data that it should run. */
+  /** The data that the program should run. */
   readonly wanted: Content | null;
   readonly isStaged: boolean;
   readonly isRunningConfig: boolean;
   readonly health: RouterHealth | undefined;
-  /** Why it does not run the wanted data, or keeps the files of an earlier rule. */
+  /** Why the program does not run the wanted data, or keeps the files of an earlier rule. */
   readonly refusal: string | undefined;
-  /** Set if that refusal has not touched the program. */
+  /** Set if the data was refused before it touched the program. */
   readonly isRefusalHarmless: boolean;
   readonly checkpoint: Checkpoint;
 }
@@ -133,27 +136,27 @@ export interface ProgramState {
 export type Checkpoint = Readonly<Pick<ConfigRecord, 'good' | 'latest' | 'unverified'>>;
 
 interface StartOptions {
-  /** Where the handler begins. Without that, it takes its data outside the window too. */
+  /** The checkpoint from which the handler starts. Without one, the handler applies its data even outside the window. */
   readonly from: Checkpoint | undefined;
   /** Set if its rule is on probation: see `isRuleOnTrial` in the guard's context. */
   readonly isTrial: boolean;
 }
 
 /**
- * The other handlers of a router, each named by one of its types. Only one change is tried at a time, so they do not run during
- * a call of the supervisor unless it asks for that.
+ * The supervisor's access to the other handlers of a router. A handler is identified by any of its types. Only one change is
+ * tried at a time, so the other handlers run during a call of the supervisor only if the supervisor asks for that.
  */
 export interface Programs {
   stateOf(type: string): ProgramState | undefined;
-  /** Adds a handler, or replaces the one with the same types. It tries rejected data again. */
+  /** Adds a handler, or replaces the one with the same types. The new handler tries rejected data again. */
   start(types: ConfigTypes, handler: RenderingHandler, options: StartOptions): void;
-  /** @param from what a later handler of these types begins with */
+  /** @param from the checkpoint from which a later handler of these types starts */
   remove(type: string, from?: Checkpoint): void;
-  /** Suspends a handler, and removes it after that time. If its configs are gone by then, it first follows that. */
+  /** Suspends a handler, and removes it after `withinMs`. If its configs are removed before then, it first handles that. */
   retire(type: string, withinMs: number): void;
   /**
-   * Lets the handlers take their data. What they have rejected is not tried again.
-   * @param isEnough ends that early
+   * Runs the handlers until each has applied or rejected its data. Rejected data is not tried again.
+   * @param isEnough stops the handlers early once it returns true
    */
   settle(types: readonly string[], signal: AbortSignal, isEnough?: () => boolean): Promise<void>;
   checkHealth(type: string): Promise<void>;
@@ -198,7 +201,7 @@ export interface HandlerTraits {
   readonly hasOriginals: boolean;
   readonly hasFiles: boolean;
   readonly keepsRemoved: boolean;
-  /** Set for delivered rules. Without them, the local rules run, so nothing is lost. */
+  /** Set for the handler of delivered rules. Without its config, the local rules run, so nothing is lost. */
   readonly worksWithoutConfig?: boolean;
 }
 

@@ -14,7 +14,7 @@ import type { WindowKeeper } from './window-keeper.js';
 export interface Reported {
   readonly calls: HandlerCalls;
   readonly versions: ConfigVersions;
-  /** Absent until the file has been read. */
+  /** Absent until the file of the last good configs has been read. */
   readonly guard?: ConfigGuard | undefined;
 }
 
@@ -79,7 +79,7 @@ export function reportOn(
         })),
       }),
     },
-    // Any other program may read further configs with `config()`.
+    // Only an agent ignores other types. Any other program may read further configs with `config()`.
     ...(isAgent && { ignoresOtherTypes: true, uncheckedTypes }),
     ...(isAgent && checked.health?.healthy === false && { retries }),
     ...((rules.length > 0 || changed) && { rules }),

@@ -65,7 +65,9 @@ interface Handled extends Reported {
   hasConfig?: boolean;
   /** Set while the handler is retired: see {@link Programs.retire}. */
   endsAtMs?: number;
-  /** The key of its data from the time when the router had never applied a config; null once other data has come. */
+  /**
+   * The key of the handler's first data, if that arrived before the router had applied any config. Null once other data has come.
+   */
   firstKey?: string | null;
   /** The key of the data whose wait was logged last. */
   loggedKey?: string | undefined;
@@ -97,7 +99,7 @@ export class ConfigRunner {
   #loading: Promise<void> | null = null;
   #cancelWait = (): void => {};
   #isRunning = false;
-  /** Set if a handler may have got work since the loop has looked at it. */
+  /** Set if a handler may have got new work since the loop last visited it. */
   #isStale = false;
   #wasNewAtStart: boolean | undefined;
   #waits = '';
@@ -125,7 +127,7 @@ export class ConfigRunner {
     };
   }
 
-  /** @param versions those of the handler that this one replaces */
+  /** @param versions the versions of the handler that this one replaces */
   #start(type: ConfigTypes, handler: ConfigHandler, versions?: ConfigVersions, prepare?: () => void): Handled {
     const calls = new HandlerCalls(handler, this.#options.clock, this.#options.contents.blocks);
     const notices = calls.rendering && new RuleNotices([type].flat(), calls.rendering, this.#options);
@@ -210,12 +212,15 @@ export class ConfigRunner {
     return [...this.#handled].map(([types, { guard }]) => guard && [this.#store.recordOf(types), guard.contents]);
   }
 
-  /** A retry does not wait for the window. It concerns the programs in trouble, or else all that wait. */
+  /**
+   * Handles an operator's retry, which does not wait for the window. The window is skipped for the programs that fail or have
+   * drifted or, if there are none, for all programs that are waiting.
+   */
   retry(): void {
     const all = [...this.#handled.values()];
     const troubled = all.filter((each) => isFailing(each) || each.guard?.drift.length);
     for (const { guard } of troubled.length > 0 ? troubled : all.filter((each) => each.guard?.waiting)) guard?.hurry();
-    // The rules that wait may be the repair. An edit by hand needs no other rules.
+    // Waiting rules may repair a failing program, so they skip the window too. Drift alone needs no new rules.
     const rules = this.#handled.get(rulesType)?.guard;
     if (rules?.waiting && troubled.some(isFailing)) rules.hurry();
     for (const { guard } of all) guard?.retry();
@@ -223,7 +228,7 @@ export class ConfigRunner {
     this.#wake();
   }
 
-  /** Ends the wait of the handlers of these types. */
+  /** Lets the waiting handlers of these types apply their data without waiting for the window. */
   hurry(types: readonly string[]): void {
     for (const [own, { guard }] of this.#handled)
       if (guard?.waiting && [own].flat().some((type) => types.includes(type))) guard.hurry();
@@ -292,7 +297,7 @@ export class ConfigRunner {
       // may be older than the data that was being tried.
       const seen = record.wanted?.position;
       if (phase === 'syncing' || (phase !== 'live' && seen !== undefined && isBefore(position, seen))) continue;
-      // The files of one program may arrive after another has applied its first config.
+      // A program's first config also counts as first if it arrives after another program has applied its own.
       if (this.#store.hasNeverRun || (this.#wasNewAtStart && handled.firstKey === undefined))
         handled.firstKey = content.key;
       else if (handled.firstKey !== content.key) handled.firstKey = null;
@@ -301,7 +306,7 @@ export class ConfigRunner {
       const isNew = !hasSameData(guard.wanted, content);
       guard.want(content, position, state, versions.isStaged, handled.firstKey !== null);
       if (isNew) handled.calls.rendering?.supervisor?.expect(content.data);
-      // Rules that have come before the data of their change get another attempt with it.
+      // Rules may have been refused because they arrived before the data of the same change, so try them again.
       if (isNew && type !== rulesType) this.#handled.get(rulesType)?.guard?.retryRefused();
       if (state === 'disabled') this.#store.disabled = true;
     }
@@ -316,7 +321,7 @@ export class ConfigRunner {
     queueMicrotask(() => void this.#run());
   }
 
-  /** Logs new waits, and reports if anything about them has changed. */
+  /** Logs each change that has begun to wait for the window, and triggers a report if any wait has changed. */
   #noteWaits(): void {
     const { log, onProgress } = this.#options;
     const waits = [...this.#handled].map(([types, handled]) => {
@@ -359,7 +364,7 @@ export class ConfigRunner {
     return true;
   }
 
-  /** Returns when the handler is to be looked at again. */
+  /** Takes one step of a handler, and returns the time of its next step. */
   async #step(type: ConfigTypes, handled: Handled): Promise<number> {
     const { guard, versions, endsAtMs } = handled;
     const nowMs = this.#options.clock.now();

@@ -59,7 +59,7 @@ const recordSchema = z.object({
   triedWhileHealthy: z.array(z.string()).optional(),
   /** The key of the data that the model asked for last, and the model's position at that time. */
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),
-  /** Set if that data does not wait for the window: see window-rule.ts. */
+  /** Set if the wanted data does not wait for the window: see window-rule.ts. */
   isUrgent: z.boolean().optional(),
   /** When the last change was made, in milliseconds since 1970, and the keys of the data before it. */
   changed: z.object({ at: z.number(), from: z.array(z.string()) }).optional(),
@@ -81,7 +81,7 @@ const stateSchema = z.object({
   disabled: z.boolean(),
   records: z.array(recordSchema),
 });
-/** Format 2 has references, which an earlier release would apply as data. */
+/** Format 2 marks a file with references, which an earlier release must not read, because it would apply them as data. */
 const fileSchema = z.object({ format: z.literal([1, 2]), sha256: z.string(), state: z.unknown() });
 
 export function contentOf(data: JsonMap | null): Content {
@@ -128,7 +128,7 @@ export class ConfigStore {
     }
   }
 
-  /** Rules alone configure no program. */
+  /** Whether the router has never applied a config. Delivered rules do not count, because they configure no program. */
   get hasNeverRun(): boolean {
     return this.#records.every(
       ({ type, hasRun, good, latest }) => type === rulesType || (!hasRun && good?.data == null && latest?.data == null),

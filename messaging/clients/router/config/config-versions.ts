@@ -99,7 +99,7 @@ export class ConfigVersions {
       return newest.content;
     }
     const joined = joinedData(types, (type) => this.#effective(type)?.data ?? null);
-    // The same files may be stored as texts or as references.
+    // Reuse a known key if the data has the same files, because those may be stored either as texts or as references.
     const known = [saved.latest, saved.good].find((each) => each !== null && isSameContent(each.data, joined));
     const content = contentOf(known?.data ?? joined);
     const isAfterApplied =
@@ -168,7 +168,7 @@ export class ConfigVersions {
     return hold ? withDataFor(router, hold.config) : effectiveConfig(model, router, type);
   }
 
-  /** A router that holds lost data does not run what the model asks for, and says so. */
+  /** Reports held configs as rejected, because a router that holds lost data does not run what the model asks for. */
   #heldRejections(): readonly Rejection[] {
     const { model, router, types } = this.#options;
     const entities = [types]

@@ -48,14 +48,14 @@ import {
 } from './guard-state.js';
 import { withOriginalsHealth } from './originals.js';
 import { dataKeyOf, distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
-import { isPromptUndo, mustWait, withChangeNoted, withIllnessNoted } from './window-rule.js';
+import { isPromptUndo, mustWait, withChangeNoted, withUnhealthySince } from './window-rule.js';
 import { type Relapse, relapseOf } from './withdrawn.js';
 
 /** Work that takes the guard out of the phase `idle`. */
 export interface Task {
   readonly atMs: number;
   readonly begin: (state: GuardState, context: GuardContext) => GuardState;
-  /** Set for a routine check, and for a further attempt at what has failed. */
+  /** Set for a routine check, and for a retry after a failure. */
   readonly isRepeat?: boolean;
 }
 
@@ -81,7 +81,10 @@ export function isRefusalHarmless(state: GuardState): boolean {
   return failure?.cause === 'threw' && (failure.step === 'render' || failure.step === 'check');
 }
 
-/** Another program has changed. It may have written a file, such as a certificate, that `render` or `check` has missed. */
+/**
+ * Schedules another attempt at data that `render` or `check` has refused. Call this when another program has changed, because it
+ * may have written a file that was missing, such as a certificate.
+ */
 export function retryRefused(state: GuardState): GuardState {
   return state.wanted && isRefusalHarmless(state) ? withAttempt(state, state.wanted.key, { atMs: 0 }) : state;
 }
@@ -111,9 +114,9 @@ export function nextTask(state: GuardState, context: GuardContext): Task | undef
   if (base !== null && base.key !== state.running?.key)
     tasks.push({ begin: beginRestore, atMs: state.restore.atMs, isRepeat: state.restore.attempts > 0 });
   if (context.renders && mayRefresh(state)) tasks.push({ begin: beginRefresh, atMs: 0 });
-  // The wall clock may be set while the router waits.
+  // Check at least every `windowPollMs`, because the wall clock may be changed while the router waits.
   const opensAtMs = mustWait(state, context)
-    ? context.nowMs + Math.min(context.opensInMs ?? 0, limits.windowLookMs)
+    ? context.nowMs + Math.min(context.opensInMs ?? 0, limits.windowPollMs)
     : 0;
   for (const content of context.isDisabled ? [] : [state.resumed, state.wanted]) {
     if (content === null || content.key === base?.key) continue;
@@ -170,7 +173,7 @@ export function want(
 /** Returns the verdict on the wanted data, if there is one. */
 export function plan(given: GuardState, context: GuardContext): Step {
   const { isDisabled } = context;
-  let state = withIllnessNoted(
+  let state = withUnhealthySince(
     { ...judgeRecovery(given, context), running: given.isOverwritten ? null : given.running },
     context,
   );

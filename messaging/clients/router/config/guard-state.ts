@@ -97,7 +97,7 @@ export interface GuardState {
   readonly health: RouterHealth | undefined;
   /** The health with hand-written files, until other data runs: see originals.ts. */
   readonly originalsHealth?: RouterHealth | undefined;
-  readonly illSinceMs?: number | undefined;
+  readonly unhealthySinceMs?: number | undefined;
   readonly checkAtMs: number;
   /** Oldest first. Going back takes one step down this list, and finally reaches the last good data. */
   readonly probation: readonly Trial[];
@@ -123,9 +123,12 @@ export interface GuardContext extends HandlerTraits {
   readonly wallMs?: number;
   /** Positive while the router's window is closed. */
   readonly opensInMs?: number;
-  /** Set while new rules wait to be loaded. Data that has come with them is not tried under the earlier ones. */
+  /** Set while new rules wait to be loaded. Data that has arrived with them is not tried under the earlier rules. */
   readonly awaitsRules?: boolean | undefined;
-  /** Set if the handler has begun with a rule that is on probation. Failing health takes that back, and not the data that it has found. */
+  /**
+   * Set if the handler was started with a rule that is on probation. A failed health check then reverts the rule, and not the
+   * data that the program already had.
+   */
   readonly isRuleOnTrial?: boolean | undefined;
   /** From 0 to below 1. */
   readonly random: number;

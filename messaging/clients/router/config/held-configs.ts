@@ -31,7 +31,7 @@ export class HeldConfigs {
   readonly #options: Options;
   readonly #path: string;
   #holds: Holds | null = null;
-  /** Set from the proof of a loss until the cluster's model has arrived. */
+  /** What the router ran when a loss was proved. Kept until the cluster's model has arrived. */
   #lost: Running | undefined;
 
   constructor(options: Options) {
@@ -41,7 +41,7 @@ export class HeldConfigs {
       this.#holds = holdsSchema.safeParse(parseOrUndefined(readFileSync(this.#path, 'utf8'))).data ?? null;
       if (this.#holds === null) throw new Error('the file is damaged');
     } catch (error) {
-      // The application can add listeners only after it has received the client.
+      // Raise the alarm later, because the application can add listeners only after it has received the client.
       if (!isNotFound(error))
         setImmediate(() =>
           this.#raise('router.configs.ignored', `the held configs in ${this.#path} are ignored`, error),
@@ -53,7 +53,7 @@ export class HeldConfigs {
     return this.#holds?.holds.some((each) => !this.#isSuperseded(each)) ? this.#holds.state : undefined;
   }
 
-  /** Call this when the program has taken the model's data of these types. */
+  /** Ends the superseded holds of these types. Call this when the program has accepted the model's data for them. */
   release(types: readonly string[]): void {
     const before = this.#holds;
     const holds = before?.holds.filter((each) => !types.includes(each.type) || !this.#isSuperseded(each));
@@ -62,13 +62,13 @@ export class HeldConfigs {
     this.#save();
   }
 
-  /** Without a model, it is unknown what the cluster has. */
+  /** False without a model, because the cluster's data is then unknown. */
   #isSuperseded(hold: Hold): boolean {
     const { model, router } = this.#options;
     return model.position !== null && isSuperseded(hold, model, router);
   }
 
-  /** A router without a model serves nothing, because its saved model may have been too old. */
+  /** Undefined while the router has no model. It must serve nothing then, because its saved model may have been too old. */
   holdOf(type: string): Hold | undefined {
     if (this.#options.model.position === null) return undefined;
     return this.#holds?.holds.find((each) => each.type === type && !this.#isSuperseded(each));
@@ -102,7 +102,7 @@ export class HeldConfigs {
       .map((entity) => ({ type: 'updated', entity, position, source: 'model' }));
   }
 
-  /** The file is written before the model is, so that no crash leaves the cluster's model without its holds. */
+  /** Writes synchronously, before the model is saved, so that a crash cannot leave the cluster's model without the holds. */
   #save(): void {
     try {
       if (this.#holds === null) rmSync(this.#path, { force: true });

@@ -1,6 +1,6 @@
 /**
- * A cluster that starts on an older copy has data that was withdrawn since. All routers would load it together, so each *holds*
- * the configs that it had, until an operator decides or the config gets newer data. Pure.
+ * A cluster that starts from an older copy of its model has configs that were replaced since. All routers would load those at the
+ * same time. So each router *holds* the configs that it had, until an operator decides or the config gets newer data. Pure.
  */
 import * as z from 'zod';
 import {
@@ -23,7 +23,7 @@ const holdSchema = z.object({
   type: z.string(),
   /** Null if the router had no config of this type. */
   config: entitySchema.nullable(),
-  /** The hashes of the data that the cluster had in its place. */
+  /** The hashes of the data that the cluster had instead of the held config. */
   insteadOf: z.array(z.string()),
 });
 export type Hold = z.infer<typeof holdSchema>;
@@ -31,21 +31,21 @@ export type Hold = z.infer<typeof holdSchema>;
 export const holdsSchema = z.object({
   /** A position on the timeline on which the holds apply. */
   position: positionSchema,
-  /** What the router was in the lost history. */
+  /** The router's state in the lost history. */
   state: z.enum(['enabled', 'disabled', 'absent']),
-  /** Whether the cluster has had the router's entity since the loss. Its absence is then a deletion. */
+  /** Whether the cluster has had the router's entity since the loss. If so, a missing entity means that it was deleted. */
   wasListed: z.boolean(),
   holds: z.array(holdSchema),
 });
 export type Holds = z.infer<typeof holdsSchema>;
 export type RouterStanding = Holds['state'];
 
-/** What a router runs before it gives up its model. */
+/** A snapshot of what a router runs, taken before it discards its model. */
 export interface Running {
   readonly position: Position;
   readonly state: RouterStanding;
   readonly configs: readonly Entity[];
-  /** The newest time in these entities. */
+  /** The latest `updatedAt` of the router's entity and of these configs. */
   readonly changedAt: number;
 }
 
@@ -98,8 +98,8 @@ export function beginHolds(before: Running, model: Model, router: string, positi
 }
 
 /**
- * Whether the cluster gave the config its data after the loss, while the router was away. An entity has only the time of its
- * last write, so that write must not be explained by a stage, a name or a tag.
+ * Whether the cluster gave the config its data after the loss, while the router was away. An entity records only the time of its
+ * last write. That write may have changed only a stage, a name or a tag, so it does not count if one of those differs.
  */
 function isNewer(offered: Entity, held: Entity | null, changedAt: number): boolean {
   if (offered.id !== held?.id) return offered.createdAt > changedAt && changedAt > 0;
@@ -107,29 +107,35 @@ function isNewer(offered: Entity, held: Entity | null, changedAt: number): boole
   return offered.updatedAt > held.updatedAt && !nextOfConfig(offered) && labelsOf(offered) === labelsOf(held);
 }
 
-/** Returns the holds that remain in this model, which are `given` itself if nothing has changed. */
+/** Returns the holds that remain under this model, or null if none do. Returns `given` itself if nothing has changed. */
 export function followHolds(given: Holds, model: Model, router: string, position: Position): Holds | null {
   const standing = standingIn(model, router);
   const isStopped = standing === 'disabled' || (standing === 'absent' && given.wasListed);
-  if (isStopped || isDecision(given.position, position)) return null;
+  if (isStopped || isOperatorDecision(given.position, position)) return null;
   if (given.holds.length === 0) return null;
   const wasListed = standing !== 'absent';
   const isSame = wasListed === given.wasListed && position.timeline.id === given.position.timeline.id;
   return isSame ? given : { ...given, position, wasListed };
 }
 
-/** Whether the cluster has newer data. The hold ends only when the program takes it, so that an undo returns to the held data. */
+/**
+ * Whether the cluster has got newer data since the hold began. The hold is kept until the program has accepted that data, so that
+ * an undo returns to the held data.
+ */
 export function isSuperseded({ type, insteadOf }: Hold, model: Model, router: string): boolean {
   return !insteadOf.includes(stableHashIn(model, router, type));
 }
 
-/** An adoption, a restore and a recovery each begin a timeline. So does a migration, which says nothing about the data. */
-function isDecision(from: Position, to: Position): boolean {
+/**
+ * Whether an operator has decided about the lost data. An adoption, a restore and a recovery each begin a new timeline. A
+ * migration does too, but is no such decision.
+ */
+function isOperatorDecision(from: Position, to: Position): boolean {
   const isMigration = from.indexType !== to.indexType && to.timeline.epoch === from.timeline.epoch + 1;
   return from.timeline.id !== to.timeline.id && !isMigration;
 }
 
-/** A stage of a later rollout lifts a hold only for its own duration, so that an abort returns to the held data. */
+/** Whether the hold applies now. A stage of a later rollout only suspends it, so that an abort returns to the held data. */
 export function isInForce({ type, insteadOf }: Hold, model: Model, router: string): boolean {
   return insteadOf.includes(hashOf(effectiveData(model, router, type)));
 }

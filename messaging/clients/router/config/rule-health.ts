@@ -27,8 +27,8 @@ export function healthOfRules(rules: readonly RuleHealth[]): Pick<Applied, 'heal
 }
 
 /**
- * A router is not known to be healthy while a program has rejected its first config and may serve nothing, nor if only its
- * delivered rules are.
+ * The health of the router as a whole. It is not reported as healthy while a program has rejected its first config and may serve
+ * nothing. Healthy delivered rules alone do not make it healthy either.
  */
 function routerHealthOf(counted: readonly (Program | RuleHealth)[], all: readonly RuleHealth[]) {
   const isProgram = ({ types }: Pick<RuleHealth, 'types'>): boolean => !types.includes(rulesType);

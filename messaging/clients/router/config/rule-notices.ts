@@ -1,4 +1,4 @@
-/** Tells operators what happens to the program and to the files of one of an agent's rules. */
+/** Logs the state of the program of one agent rule, and raises alarms about drift in its files. */
 import { someNames } from '../../../util/words.js';
 import type { NewAlarm } from '../alerts.js';
 import type { RouterLogCodeName } from '../log-codes.js';
@@ -27,7 +27,7 @@ export class RuleNotices {
   readonly #rendering: Rendering;
   readonly #outlets: Outlets;
   #state: string | undefined;
-  /** Alarms of one kind are raised once a minute. Each kept copy begins a new kind, so that none goes unnamed. */
+  /** Part of each alarm's `kind`. Alarms of one kind are raised only once a minute, and every saved copy must be named in one. */
   #lastCopy = '';
 
   constructor(types: readonly string[], rendering: Rendering, outlets: Outlets) {
@@ -36,7 +36,10 @@ export class RuleNotices {
     this.#outlets = outlets;
   }
 
-  /** Call this when no work is due. `quorate deploy router` judges new rules by these lines. */
+  /**
+   * Logs a change of the program's state. Call this when no work is due. `quorate deploy router` reads these lines to judge new
+   * rules.
+   */
   noteStanding(standing: ConfigGuard['standing']): void {
     if (standing === undefined || standing.state === this.#state) return;
     this.#state = standing.state;
@@ -45,7 +48,7 @@ export class RuleNotices {
     this.#outlets.log(level, sentences[standing.state], { code, type: this.#types[0], ...standing });
   }
 
-  /** An edit that a change or a start replaces before any look has found it gets only the second event. */
+  /** Raises an alarm when drift begins or ends. If an edit is replaced before any check has found it, only the end is raised. */
   noteDrift(known: readonly string[], found: readonly string[]): void {
     const copies = this.#rendering.takeKeptEdits?.() ?? [];
     const [before, now] = [new Set(known), new Set(found)];
@@ -61,7 +64,7 @@ export class RuleNotices {
     else if (ended.length > 0)
       this.#raise('router.drift.ended', 'info', `the drift of ${named(ended)} has ended`, ended);
     if (begun.length === 0) return;
-    const keeping = `The next change replaces that, and keeps a copy of edited contents in ${this.#rendering.editsFolder}`;
+    const keeping = `The next change overwrites the edit, and saves a copy of each edited file in ${this.#rendering.editsFolder}`;
     this.#raise('router.drift.began', 'warning', `somebody has changed or deleted ${named(begun)}. ${keeping}`, begun);
   }
 

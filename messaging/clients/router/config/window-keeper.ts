@@ -1,4 +1,4 @@
-/** Follows the router's window through the model and the clock. */
+/** Tracks whether the router's window is open, from the model and the clock. */
 
 import { knowsZones, type Opening, openingAt, type Windows, windowsOf } from '../../../wire/kinds/window.js';
 import type { WindowReport } from '../../../wire/schemas/rollout.js';
@@ -16,7 +16,7 @@ interface Options {
 export class WindowKeeper {
   readonly #options: Options;
   #known: { windows: Windows; at: number; opening: Opening | undefined; knowsZones: boolean } | undefined;
-  /** A controller's time minus the monotonic one, which also shows if the clock is set later. */
+  /** A controller's wall time minus the local monotonic time. It also reveals a later change of the local wall clock. */
   #offsetMs: number | undefined;
 
   constructor(options: Options) {
@@ -27,7 +27,7 @@ export class WindowKeeper {
     this.#offsetMs = at - this.#options.clock.now();
   }
 
-  /** When the router may next take a change: undefined if it may now, and null if it cannot tell. */
+  /** When the window opens next: undefined if the router may take a change now, and null if it cannot tell. */
   opensAt(): number | null | undefined {
     const known = this.#look();
     if (known?.opening === undefined) return known && null;

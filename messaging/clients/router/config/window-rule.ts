@@ -1,4 +1,4 @@
-/** Outside its window, a healthy program keeps what it runs. This decides which data waits. Pure. */
+/** Decides which data waits for the router's window. Outside the window, a healthy program keeps the data that it runs. Pure. */
 
 import { routerLimits as limits } from '../limits.js';
 import type { Content } from './config-store.js';
@@ -12,33 +12,38 @@ import {
 } from './guard-state.js';
 import { dataKeyOf, hasSameData } from './variants.js';
 
-/** Whether no trial of the wanted data may begin now. Going back, a start and a disabled router need no trial. */
+/**
+ * Whether the trial of the wanted data must wait for the window. A revert, a start and disabling need no trial, and never wait.
+ */
 export function mustWait(state: GuardState, context: GuardContext): boolean {
-  return (context.opensInMs ?? 0) > 0 && state.record.isUrgent !== true && !needsCure(state, context);
+  return (context.opensInMs ?? 0) > 0 && state.record.isUrgent !== true && !needsRepair(state, context);
 }
 
-/** A short illness, as after a reboot, is no reason for a change. An undo of the last one may be the cure, and goes at once. */
-function needsCure(state: GuardState, { nowMs, times }: GuardContext): boolean {
-  const { illSinceMs = nowMs, record, wanted } = state;
+/**
+ * Whether an unhealthy program takes new data outside the window. A short failure, as after a reboot, is not enough, unless the
+ * new data undoes the last change, which may have caused the failure.
+ */
+function needsRepair(state: GuardState, { nowMs, times }: GuardContext): boolean {
+  const { unhealthySinceMs = nowMs, record, wanted } = state;
   const isUndo = wanted !== null && record.changed?.from.includes(dataKeyOf(wanted.key)) === true;
-  const hasLasted = nowMs - illSinceMs >= Math.min(times.probationMs, limits.windowIllnessMs);
+  const hasLasted = nowMs - unhealthySinceMs >= Math.min(times.probationMs, limits.windowUnhealthyMaxMs);
   return reportedHealth(state)?.healthy === false && (isUndo || hasLasted);
 }
 
-export function withIllnessNoted(state: GuardState, { nowMs }: GuardContext): GuardState {
-  const illSinceMs = reportedHealth(state)?.healthy === false ? (state.illSinceMs ?? nowMs) : undefined;
-  return illSinceMs === state.illSinceMs ? state : { ...state, illSinceMs };
+export function withUnhealthySince(state: GuardState, { nowMs }: GuardContext): GuardState {
+  const unhealthySinceMs = reportedHealth(state)?.healthy === false ? (state.unhealthySinceMs ?? nowMs) : undefined;
+  return unhealthySinceMs === state.unhealthySinceMs ? state : { ...state, unhealthySinceMs };
 }
 
-/** Whether the program waits with data that it has not tried. */
-export function keepsDataBack(state: GuardState, context: GuardContext): boolean {
+/** Whether untried data is waiting for the window. */
+export function hasWaitingData(state: GuardState, context: GuardContext): boolean {
   const { wanted, running, resumed, rejected, phase } = state;
   if (wanted === null || context.isDisabled || rejected.has(wanted.key) || !mustWait(state, context)) return false;
   const hasStarted = running !== null || (baseOf(state, context) === null && resumed === null);
   return hasStarted && !hasSameData(running, wanted) && (phase.name === 'idle' || phase.name === 'checking');
 }
 
-/** Notes when a change is made, and which data an undo of it would bring. */
+/** Records the time of a change, and the data that an undo of it would restore. */
 export function withChangeNoted(state: GuardState, content: Content, { wallMs = 0 }: GuardContext): GuardState {
   if (content === state.resumed) return state;
   const from = passedContents(state).flatMap((each) => (hasSameData(each, content) ? [] : dataKeyOf(each.key)));

@@ -36,7 +36,7 @@ export class RouterLink {
   readonly dialer: Dialer;
   readonly subscriptions: Subscriptions;
   readonly download: Download;
-  /** Files are fetched beside the model, so that a large folder delays no change. */
+  /** Files have a separate download, so that a large folder delays no change of the model. */
   readonly #blocks: Download;
   readonly search: Search;
   readonly leaderSearch: LeaderSearch;
@@ -126,7 +126,7 @@ export class RouterLink {
     return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
   }
 
-  /** The operator asks again if it is lost. */
+  /** Sends without retrying. If the answer is lost, the operator asks again. */
   sendInspection(answer: RouterInspection): void {
     if (this.dialer.connection?.isClosed() === false)
       this.dialer.connection.publish(this.#subjectOf('alert'), JSON.stringify(answer));
@@ -248,7 +248,7 @@ export class RouterLink {
     return this.#blocks.fetch({ ...trialRequest(this.#options.router, this.#trials.origin()), blocks });
   }
 
-  /** Undefined if no controller says. */
+  /** Undefined if no controller answers the question. */
   async askAboutUndo(undo: UndoQuestion): Promise<UndoAnswer | undefined> {
     const request = { ...trialRequest(this.#options.router, this.#trials.origin()), undo };
     return (await this.request('sync', request, undoAnswerSchema, limits.helloTimeoutMs)) ?? undefined;

@@ -39,7 +39,7 @@ export function contactIn(answer: Uint8Array | null, origin: Origin | undefined)
   return origin !== undefined && (code === 'behind' || code === 'timeline-conflict') ? 'foreign' : 'own';
 }
 
-/** Who has refused the router. It is unknown if the refusal does not say, because its controller has no list. */
+/** Which cluster has refused the router. `unknown` if the controller has no endpoint list, and so cannot name its cluster. */
 function authorOf(refusal: WireError, origin: Origin | undefined): 'own' | 'stranger' | 'unknown' {
   if (origin === undefined) return 'own';
   const sender = senderOf(refusal.details?.['by']);
@@ -48,8 +48,8 @@ function authorOf(refusal: WireError, origin: Origin | undefined): 'own' | 'stra
 }
 
 /**
- * What the router does with a refused hello. A refusal as disabled stops its program, so its author must be known. Other
- * refusals only keep the router from following.
+ * Decides what the router does with a refused hello. A refusal as disabled stops the router's program, so it is obeyed only if
+ * its sender is known. Other refusals merely keep the router from following.
  */
 export function judgeRefusal(refusal: WireError, origin: Origin | undefined): 'obey' | 'ignore' | 'warn' {
   const author = authorOf(refusal, origin);

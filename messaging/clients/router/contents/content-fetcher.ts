@@ -33,13 +33,13 @@ type Tree = Pick<BlocksQuestion, 'config' | 'root'>;
 
 const retryMinMs = 100;
 const retryMaxMs = 15_000;
-/** After this many answers in a row without a usable block, the operator is told. */
+/** An alarm is raised after this many answers in a row without a usable block. */
 const failuresBeforeAlarm = 5;
 
 export class ContentFetcher {
   readonly local: LocalContents;
   readonly #options: ContentFetcherOptions;
-  /** Undefined if the model has changed since they were listed. */
+  /** The incomplete trees. Undefined if the model has changed since they were listed. */
   #missing: readonly Tree[] | undefined;
   #turn = 0;
   #loadedBytes = 0;
@@ -137,7 +137,7 @@ export class ContentFetcher {
       const details = [refusal?.message ?? 'the answer does not match their hashes'];
       raise({ code: 'router.contents.unavailable', kind: config, severity: 'warning', message, details });
     }
-    // The model has changed meanwhile, and may ask for something else.
+    // Skip the pause if the model has changed meanwhile, because it may need other files.
     if (this.#missing === undefined) return;
     const { promise, resolve } = Promise.withResolvers<void>();
     const waitMs = Math.max(retryAfterMs, backoffMs(this.#failures, retryMinMs, retryMaxMs));

@@ -1,4 +1,4 @@
-/** The contents that a router has: which trees are complete, what they still lack, and what can be dropped. */
+/** The stored contents on a router. Tracks which trees are complete, which blocks are missing, and which can be dropped. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { childrenOf, unpackBlock } from '../../../contents/blocks.js';
@@ -7,7 +7,7 @@ import { type Blocks, hashesIn, verifiedBlocks } from '../../../contents/read.js
 import { rootsIn } from '../../../contents/references.js';
 import { tryOr } from '../../../util/try-or.js';
 
-/** A block that is missing, with the way to it from its root. */
+/** A missing block. `place` is its path from the root, as indexes of children. */
 export interface Gap {
   readonly hash: string;
   readonly place: readonly number[];
@@ -20,7 +20,7 @@ export class LocalContents {
   readonly #directory: string;
   readonly #onDamage: () => void;
   #pack: PackFile | undefined;
-  /** The blocks that are there with all the blocks below them. */
+  /** The blocks that are stored together with all their descendants. */
   readonly #complete = new Set<string>();
   #compactedBytes = 0;
 
@@ -34,7 +34,7 @@ export class LocalContents {
     return this.#pack;
   }
 
-  /** Damage rarely ends at one block, so all damaged ones are forgotten, and fetched again. */
+  /** Reads a block. Damage rarely affects only one block, so after a failure all damaged blocks are dropped and fetched again. */
   readonly blocks: Blocks = (hash) => {
     try {
       return verifiedBlocks(this.#file.packed)(hash);
@@ -60,7 +60,7 @@ export class LocalContents {
     if (children.every((child) => this.#complete.has(child))) this.#complete.add(hash);
   }
 
-  /** Stores the blocks that match the gaps in their order, and returns how many do. */
+  /** Stores each block of the answer whose hash matches the gap at the same index. Returns the number of matches. */
   add(gaps: readonly Gap[], answer: readonly Uint8Array[], onUnsaved: (error: unknown) => void): number {
     const verified = answer.flatMap((packed, at): NewBlock[] => {
       const found = unpackBlock(packed);
@@ -79,7 +79,10 @@ export class LocalContents {
     return this.#file.sync();
   }
 
-  /** Drops the blocks that neither `inUse` nor a file of the router refers to, such as a last good config or a kept model. */
+  /**
+   * Drops the blocks that are not referred to by `inUse` or by one of the router's files, such as a last good config or a kept
+   * model.
+   */
   compact(inUse: unknown): void {
     if (this.#file.bytes < 2 * this.#compactedBytes + growthBytesMin) return;
     const saved = readdirSync(this.#directory)

@@ -171,7 +171,7 @@ function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generato
   const counts = [...Map.groupBy(entities, ({ kind }) => kind)].map(([kind, ofKind]) => [kind, ofKind.length]);
   const head = {
     format: 'quorate-export',
-    // An earlier release would take references for data.
+    // Version 2 keeps an earlier release from reading the file, because it would mistake references for data.
     formatVersion: entities.some((entity) => referencesOf(entity).length > 0) ? 2 : 1,
     cluster,
     clusterId,

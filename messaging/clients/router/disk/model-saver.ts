@@ -87,7 +87,7 @@ export class ModelSaver {
     });
   }
 
-  /** Makes a scheduled save now. */
+  /** Saves at once if a save is scheduled, and waits until the writes have ended. */
   async flush(): Promise<void> {
     if (this.#cancelSave === null) return this.#writes.drained();
     this.#cancelSave();

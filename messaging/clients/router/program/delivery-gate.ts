@@ -1,6 +1,6 @@
 /**
- * Holds back what a program is told while the files of its configs are still being fetched, so that `config()` has the
- * new data when the program hears of the change. The order is kept.
+ * Delays notifications to the program while the files of its configs are being fetched, so that `config()` has the new data when
+ * the program is notified of the change. The order of the notifications is kept.
  */
 export class DeliveryGate {
   readonly #isOpen: () => boolean;

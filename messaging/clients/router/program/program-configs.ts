@@ -15,7 +15,7 @@ export class ProgramConfigs {
     this.#contents = contents;
   }
 
-  /** While files are being fetched, this is the data that was returned before. */
+  /** While files are being fetched, returns the previous data. */
   dataOf(type: string, config: Entity | undefined): unknown {
     const stored = config?.spec['data'];
     if (!hasReferences(stored)) this.#last.set(type, { stored, data: copyOfData(config) });

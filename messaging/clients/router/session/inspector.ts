@@ -1,4 +1,6 @@
-/** Answers the leader's requests for an inspection. A request that comes too soon waits, and one answer serves all that wait. */
+/**
+ * Answers the leader's requests for an inspection. Answers are rate-limited, and one answer serves all requests that are waiting.
+ */
 import { ignoringErrors } from '../../../util/try-or.js';
 import { type Inspection, inspectionTimes } from '../../../wire/schemas/inspection.js';
 import type { RouterClock } from '../clock.js';
@@ -21,7 +23,7 @@ export class Inspector {
     this.#send = send;
   }
 
-  /** Returns false if an answer is due already. */
+  /** Schedules an answer. Returns false if one is already scheduled. */
   ask(request: number): boolean {
     const isWaiting = this.#newest !== undefined;
     this.#newest = request;
@@ -37,7 +39,7 @@ export class Inspector {
   #answer(): void {
     const request = this.#newest;
     this.#newest = undefined;
-    // A fault in the diagnosis must not end the agent. The leader reports that no answer came.
+    // A failing inspection must not crash the agent. The leader then reports that no answer came.
     if (request !== undefined) ignoringErrors(() => this.#send(request, this.#inspect()));
     this.#nextAtMs = this.#clock.now() + inspectionTimes.pauseMs;
   }

@@ -324,7 +324,7 @@ export class Session {
         this.heartbeats.filter.reset('retry');
         return this.#reporter.retry();
       case 'inspect':
-        // A second process with this id is refused, and must not answer for the site.
+        // Answer only with a session: a second process with this router's id has none, and must not answer for the site.
         if (this.#state.session === null || this.inspector === undefined) return;
         if (this.inspector.ask(direct.request)) this.#log('info', `${direct.by} inspects the site`);
         return;

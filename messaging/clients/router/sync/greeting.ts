@@ -114,7 +114,9 @@ function onAccepted(turn: Turn, reply: Welcome): void {
   sendAlert(turn);
 }
 
-/** The router follows such a controller anyway, because an upgrade in the wrong order must not cut it off. */
+/**
+ * Warns of a controller that is too old. The router follows it anyway, so that an upgrade in the wrong order does not cut it off.
+ */
 function warnIfOutdated(turn: Turn, { controller, protocolVersion }: Welcome): void {
   if (protocolVersion >= Math.min(peerVersionMin, turn.state.settings.protocol.max)) return;
   raise(turn, {
