@@ -30,7 +30,7 @@ export interface SchemaQuestion {
   readonly data?: unknown;
   /** Data that a cluster already holds. Its values only have to pass the checks of the release that stored them. */
   readonly stored?: unknown;
-  /** The packed blocks of the references in `data`, as far as the schema reads them. */
+  /** The packed blocks of the files that `data` refers to, but only of the files whose texts the schema checks. */
   readonly blocks?: ReadonlyMap<string, Uint8Array>;
 }
 

@@ -77,7 +77,7 @@ export function checkTags(kind: string, tags: Readonly<Record<string, string | n
   }
 }
 
-/** Whether a tag that allows something is present, and does not say no. */
+/** Whether a boolean tag is on: it is present, and its value is not `false`, `no`, `off` or `0`. */
 export function isSetIn(tags: Readonly<Record<string, string>>, tag: string): boolean {
   return !/^(false|no|off|0)$/i.test(tags[tag] ?? 'false');
 }

@@ -11,7 +11,7 @@ const envelopeBytes = 4 * 1024;
 
 const bytesOf = (value: unknown): number => Buffer.byteLength(JSON.stringify(value) ?? '');
 
-/** Whether an entity, or a patch with this spec, has data of which two versions may not fit into one message. */
+/** Whether an entity or a patch has config data so large that two versions of it may not fit into one message. */
 export const hasLargeData = (kind: string, spec: Spec | undefined): boolean =>
   kind === 'config' && bytesOf(spec?.['data']) > smallDocumentBytesMax;
 

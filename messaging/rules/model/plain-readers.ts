@@ -1,6 +1,6 @@
 /**
- * The rule that keeps references from readers that cannot fetch contents. Those are the routers of earlier releases, and
- * services, whose configs any router may read without having fetched them. Pure.
+ * Keeps references to stored files away from readers that cannot fetch contents. Those readers are the routers of earlier
+ * releases, and services, because any router may read a service's configs without having fetched their files. Pure.
  */
 import { hasReferences, rootsIn } from '../../contents/references.js';
 import { QuorateError } from '../../wire/errors.js';
@@ -26,7 +26,7 @@ export function configWithReferences(
     .find((config) => hasReferences(config?.spec));
 }
 
-/** Refuses a change that gives one of these readers a reference which it does not have yet. */
+/** Refuses a change that would give a new reference to a reader that cannot fetch contents. */
 export function plainReaderRefusal(
   before: readonly Entity[],
   after: readonly Entity[],
@@ -36,7 +36,7 @@ export function plainReaderRefusal(
   const exposed = [...has].filter(([key, { roots }]) => roots.some((root) => !had.get(key)?.roots.includes(root)));
   return exposed.length === 0
     ? null
-    : cannotFetch(
+    : plainReaderError(
         exposed.map(([, { holder }]) => holder),
         'would get stored files',
       );
@@ -74,7 +74,7 @@ export const plainReaderRemedy = (readers: readonly Pick<Holder, 'kind'>[]): str
     .filter(Boolean)
     .join(' ');
 
-function cannotFetch(readers: readonly Holder[], what: string): QuorateError {
+function plainReaderError(readers: readonly Holder[], what: string): QuorateError {
   return new QuorateError(
     'unsupported-version',
     `${readersText(readers)} ${what}, but can use only plain data`,

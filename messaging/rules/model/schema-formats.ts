@@ -1,6 +1,6 @@
 /**
- * The formats of JSON Schema that are checked. A new value has one reading. Stored values have passed under others, which
- * stay valid for them, because a stricter check would strand what a cluster holds.
+ * The formats of JSON Schema that are checked. A new value is checked against one interpretation of its format. A stored value
+ * may have passed under another one, which stays valid for it, because a stricter check would refuse data that a cluster holds.
  */
 import type { Format } from 'ajv';
 import { fullFormats } from 'ajv-formats/dist/formats.js';
@@ -46,8 +46,8 @@ export class Formats {
   );
 
   /**
-   * Whether a validation that uses the definitions succeeds. Each reading of stored values is also tried alone, because
-   * with `oneOf` or `not`, a format that accepts more can make the data invalid.
+   * Whether a validation that uses the definitions succeeds. For stored values, each interpretation is also tried on its own,
+   * because with `oneOf` or `not`, a format that accepts more can make the data invalid.
    * @param stored data that a cluster already holds
    */
   accepts(validate: () => boolean, stored: unknown): boolean {
@@ -55,7 +55,7 @@ export class Formats {
     if (validate()) return true;
     const storedTexts = new Set(textsIn(stored));
     if (storedTexts.size === 0) return false;
-    // The widest reading comes last, so that the reported error is not about a value that one of the others accepts.
+    // The most lenient interpretation comes last, so that the reported error is not about a value that another one accepts.
     return [byRfc, byBrowsers, byEither].some((forStored) => {
       this.#reading = (format, text) => (storedTexts.has(text) ? forStored : forNewValues)(format, text);
       return validate();

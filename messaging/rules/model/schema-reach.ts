@@ -1,4 +1,4 @@
-/** Whether a schema can judge the texts of the files at a place in the data. If not, nobody has to read them. Pure. */
+/** Decides whether a schema checks the texts of the files at a path in the data. If it does not, they need not be read. Pure. */
 import { isJsonMap } from '../../wire/kinds/document.js';
 
 /** The schema without the properties that the path does not pass through. */
@@ -7,7 +7,7 @@ function along(schema: unknown, [key, ...rest]: readonly string[]): unknown {
   return { ...schema, properties: along(schema['properties'][key], rest) };
 }
 
-/** This errs towards true. */
+/** Returns true if in doubt. */
 export function readsTexts(schema: unknown, path: readonly string[]): boolean {
   const narrow = JSON.stringify(along(schema, path));
   const text = /"\$\w*ref":/i.test(narrow) ? JSON.stringify(schema) : narrow;

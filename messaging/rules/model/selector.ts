@@ -16,7 +16,7 @@ export type Selector = (entity: Labels) => boolean;
 
 export interface Term {
   readonly key: string;
-  /** Absent if any value will do. */
+  /** Absent if any value matches. */
   readonly values?: readonly string[];
   readonly isNegated: boolean;
 }
@@ -32,7 +32,7 @@ const forms = {
   among: new RegExp(`^${key}\\s+(in|notin)\\s*\\((.*)\\)$`),
 };
 
-/** Every term is tested on every entity. */
+/** The number is limited because every term is tested on every entity. */
 export const selectorTermsMax = 100;
 
 /** Splits at the commas outside of parentheses. @throws QuorateError `usage` */

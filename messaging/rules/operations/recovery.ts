@@ -183,13 +183,16 @@ export function recoveryLine({ node, removed }: Survivor, leftBehind: readonly s
   return `quorate recover ${shellOperands(node, `${removed ? ' --from-removed' : ''}${leaving}`)}`;
 }
 
-/** A controller that has lost its files has its model only while it runs. A damaged one must be stopped first. */
+/**
+ * Tells the operator how to save the model of a controller that is out of service. One that has lost its files has its model only
+ * in memory, and must keep running. A damaged one must be stopped first.
+ */
 export const saveModelLine = ({ node, outOfService }: Survivor): string =>
   outOfService === 'damaged'
     ? `stop it, and on its host run ${saveFromDisk}`
     : `\`quorate snapshot save FILE ${shellOption('node', node)}\``;
 
-/** Why this survivor must not be recovered, although the quorum may be lost. The client and the survivor both ask. */
+/** Why this survivor must not be recovered, even if the quorum is lost. Both the client and the survivor check this. */
 export function recoveryRefusal(
   view: RecoveryView,
   chosen: Survivor,

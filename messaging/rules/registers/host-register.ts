@@ -52,8 +52,8 @@ export const isPushedAfter = ({ entries }: HostRegister, disaster: string): bool
   entries.some((entry) => idOf(entry) === idOf(pushedEntry(disaster)));
 
 /**
- * Records a new address of a host, in the same form. The host's own entry cannot take it, because a host is
- * removed with revision 1.
+ * Records a new address of a host, also in the form of a removed server. The host's own entry cannot store the move, because a
+ * host is removed with revision 1.
  */
 export const movedEntry = (id: string, address: string, movedAt: number): HostEntry => ({
   kind: 'server',

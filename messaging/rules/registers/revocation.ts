@@ -1,6 +1,6 @@
 /**
- * Tags on a router's entity that show its keys. They are a copy for readers, and the register decides. In a model that
- * was stored before the gate `key-register`, they are the only record of these keys.
+ * Tags on a router's entity that show its keys. They are only a copy for readers, and the register is authoritative. In a model
+ * that was stored before the gate `key-register`, the tags are the only record of these keys.
  */
 
 import { type KeyEntry, keyEntrySchema } from '../../wire/schemas/keys.js';

@@ -59,7 +59,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
   const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isInService));
   const stages = steps.map((step) => reachedBy(...step, fleet));
-  const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
+  const hidden = repeatedWriteFault(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const holders = new Set(rollout.holders);
   const held = onlineOf(stages[0] ?? []).filter(({ id }) => holders.has(id)).length;
@@ -123,10 +123,11 @@ type Stages = readonly (readonly Reached[])[];
 const onlineOf = (stage: readonly Reached[]) => stage.filter(({ isOnline }) => isOnline);
 
 /**
- * The other rules compare the ends of stages, and the leader keeps its evidence by config. Both need each config and
- * router to have one new state. Further writes of names, tags and windows are harmless, and an exchange of names needs them.
+ * Describes a config or a router that the plan changes more than once. The other rules compare the ends of stages, and the leader
+ * keeps its evidence by config, so each config and router may have only one new state. Further writes of names, tags and windows
+ * are allowed: they are harmless, and swapping two names needs them.
  */
-function rewritten({ writes }: RolloutPlan): string | undefined {
+function repeatedWriteFault({ writes }: RolloutPlan): string | undefined {
   const effective = writes.filter(
     ({ kind, type, patch }) =>
       (kind === 'config' || kind === 'router') &&
@@ -261,8 +262,8 @@ function together(stages: Stages, tag: string | undefined, holders: ReadonlySet<
 }
 
 /**
- * Whether a stage would, together with the stages that other rollouts are testing, have all routers with one value of the
- * policy's tag. Returns one of those routers that only another rollout has.
+ * Checks whether a stage, together with the stages that other rollouts are testing, would cover all routers that have the same
+ * value of the policy's tag. If so, returns one of those routers that is only in another rollout's stage.
  * @param routers the online routers
  */
 export function spreadConflict(

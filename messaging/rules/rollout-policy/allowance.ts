@@ -96,8 +96,8 @@ export function allowanceRefusal(
 }
 
 /**
- * Like {@link allowanceRefusal}, for a new rollout. Each first stage has an allowance of its own, but the routers that rollouts stop
- * share one.
+ * Like {@link allowanceRefusal}, for a new rollout. The first stage of each rollout has its own allowance, but all routers that
+ * rollouts stop count against one shared allowance.
  */
 export function admissionRefusal(
   { limit, used }: Allowance,

@@ -27,7 +27,7 @@ export interface Recipient {
   readonly id: string;
   readonly isOnline: boolean;
   readonly configs: readonly (NewData & { readonly isHandled: boolean })[];
-  /** The delivered rules that it would test, as subjects. Only the planner knows them. */
+  /** The delivered rules that the router would test, as subjects. Only the planner knows them. */
   readonly rules?: readonly string[] | undefined;
 }
 

@@ -1,11 +1,11 @@
 /**
- * Decides whether the routers run what a command has changed, and with that its exit code. Every wait takes its result from
- * here. The evidence is the leader's summary of the change, which covers entities of all kinds, and its verdict on each
- * config, which `quorate routers configs` shows too. Pure.
+ * Decides whether the routers run what a command has changed, which sets the command's exit code. Every command that waits for
+ * routers uses this verdict. It rests on the leader's summary of the change, which covers entities of all kinds, and on the
+ * leader's verdict on each config, which `quorate routers configs` shows too. Pure.
  *
- * Example: a command changes the config of nginx, which five routers have, and tolerates one. Of these, a runs it, b is
- * offline, c runs it beside an exporter that was edited by hand, d rejects it, and e has no rule for it. The command fails
- * because of d and e, and names b and c.
+ * Example: a command changes the nginx config of five routers, and tolerates one failure. Router a runs the config, b is offline,
+ * c runs it but has an exporter that was edited by hand, d rejects it, and e has no rule for it. The command fails because of d
+ * and e, and also mentions b and c.
  */
 import type { ReportSummary } from '../../wire/schemas/rollout.js';
 import type { ConfigCause, RunningConfig } from '../../wire/schemas/running-configs.js';
@@ -16,7 +16,7 @@ import { lossOf } from './reports.js';
 export interface RouterConfig {
   readonly router: string;
   readonly row: RunningConfig;
-  /** True if the command has changed this config. For a run without changes: if its files describe it. */
+  /** True if the command has changed this config or, in a run without changes, if the command's files describe it. */
   readonly isOwn: boolean;
 }
 
@@ -25,7 +25,7 @@ interface Summary extends Pick<ReportSummary, 'counts' | 'lost' | 'pending' | 'u
 }
 
 export interface Evidence {
-  /** Of the routers that the command concerns. */
+  /** The summary of the routers that the command concerns. */
   readonly summary: Summary;
   readonly configs?: readonly RouterConfig[] | undefined;
   /** A count or a percentage. */
@@ -36,7 +36,7 @@ export interface Evidence {
   readonly retrying?: ReadonlySet<string> | undefined;
 }
 
-/** The reasons for which an online router counts against a command. The first that occurs names the failure. */
+/** The reasons for which an online router counts against a command. The failure is named after the first one that occurs. */
 export const faultCauses = ['rejected', 'lost', 'unverified', 'edited', 'no-rule', 'unhealthy', 'pending'] as const;
 export type FaultCause = (typeof faultCauses)[number];
 
@@ -53,14 +53,14 @@ export interface CommandVerdict {
   readonly outcome: 'confirmed' | 'unconfirmed' | 'failed';
   /** Whether a router that is pending or retrying may still confirm the change. */
   readonly isOpen: boolean;
-  /** Whether the command fails whatever those routers report. */
+  /** Whether the command fails whatever the pending and the retrying routers report. */
   readonly isDoomed: boolean;
-  /** The number of online routers that do not run the change. `faults` may lack some of a large number. */
+  /** The number of online routers that do not run the change. If there are many, `faults` does not list them all. */
   readonly faulty: number;
   readonly faults: readonly Fault[];
-  /** The command's configs of which no report says whether they run. They fail nothing. */
+  /** The command's configs for which no report says whether they run. They do not fail the command. */
   readonly unproven: readonly RouterConfig[];
-  /** Other configs that these routers do not run. They fail nothing. */
+  /** Configs that the command has not changed, and that its routers do not run. They do not fail the command. */
   readonly earlier: readonly RouterConfig[];
 }
 
@@ -70,13 +70,13 @@ export function judgeCommand(evidence: Evidence): CommandVerdict {
   const excused = new Set(evidence.excused);
   const own = configs.filter(({ isOwn }) => isOwn);
   const reported = reportedFaults(summary);
-  // The configs of a router that is still working on the change say nothing about it yet.
+  // Skip the configs of routers that the summary already names. A router may still be working on the change.
   const named = new Set(reported.map(({ router }) => router));
   const found = own.flatMap(({ router, row: { cause, type, reason } }): Fault | [] =>
     isFault(cause) && !named.has(router) ? { router, cause, type, reason } : [],
   );
   const faults = [...reported, ...found];
-  // The summary names only the first routers of each state. Those that it counts beyond them may be among `found`.
+  // The summary lists only the first routers of each state, and counts the rest. Those unnamed routers may be among `found`.
   const unnamed = {
     rejected: counts.rejected - summary.rejections.length,
     lost: (counts.lost ?? 0) - (summary.lost?.length ?? 0),

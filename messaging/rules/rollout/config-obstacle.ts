@@ -1,4 +1,4 @@
-/** The facts in a router's report that keep it from running a config, whatever position it has reached. Pure. */
+/** Finds the fact in a router's report that keeps the router from running a config, whatever position it has reached. Pure. */
 import { rulesType } from '../../wire/kinds/config.js';
 import type { ConfigCause } from '../../wire/schemas/running-configs.js';
 import { type AppliedReport, programOf } from './programs.js';

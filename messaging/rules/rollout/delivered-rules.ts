@@ -1,9 +1,10 @@
-/** What a change of delivered rules means to the leader, which does not read them. Pure. */
+/** Infers the effect of a change of delivered rules from routers' reports, because the leader does not parse the rules. Pure. */
 import { rulesType } from '../../wire/kinds/config.js';
 import { type AppliedReport, type ProgramReport, readReport, wireFormOf, withExpectedRules } from './programs.js';
 
 /**
- * The new rules may handle each of the other changed types. That only chooses routers: evidence still comes from their reports.
+ * The report that a router is expected to send under new rules, assuming that they handle each of the changed types. It is used
+ * only to choose routers. The evidence still comes from their real reports.
  * @param changed the types of which the router gets new data
  */
 export function expectingRules(
@@ -22,8 +23,8 @@ export function programsTestingRules(report: AppliedReport | undefined): readonl
 }
 
 /**
- * What the routers that have taken new rules show about them. Without that knowledge, rules that change no running program
- * would go through a fleet one router at a time, in search of a canary.
+ * Infers which programs new rules change, from the reports of the routers that already run them. Without this, rules that change
+ * no running program would go through a fleet one router at a time, in search of a canary.
  */
 export function effectOfRules(reports: readonly AppliedReport[]) {
   const changed = new Set(reports.flatMap(({ changedByRules = [] }) => changedByRules));
@@ -37,9 +38,9 @@ export function effectOfRules(reports: readonly AppliedReport[]) {
     /** The changed programs that a router with configs of these types runs. Each needs evidence of its own. */
     programsFor: (types: readonly string[]): readonly ProgramReport[] =>
       types.flatMap((type) => checked.get(type) ?? []),
-    /** Whether they change a running program somewhere. A router on which they change none then proves nothing. */
+    /** Whether the rules change a running program on any router. If so, a router on which they change none proves nothing. */
     isTested: reports.some((each) => programsTestingRules(each).length > 0),
-    /** Whether a router with configs of these types could test them. */
+    /** Whether a router with configs of these types could test the rules. */
     mayReach: (types: readonly string[]): boolean => reports.length === 0 || types.some((type) => changed.has(type)),
   };
 }

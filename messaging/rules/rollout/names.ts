@@ -7,13 +7,13 @@ interface Named {
   readonly title: string;
 }
 
-/** The end of the id, because its beginning is the time. */
+/** Uses the end of the id, because the beginning is a timestamp. */
 const shortIdOf = ({ id }: Named): string => id.slice(-8);
 
-/** A title is `KIND NAME`, and may count further changes. */
+/** The entity's name in a title. A title is `KIND NAME`, optionally followed by `and N other changes`. */
 const subjectOf = ({ title }: Named): string => title.replace(/^\S+ | and [\d,]+ other changes?$/g, '');
 
-/** The name of the entity in its title, unless another of these rollouts has that too. */
+/** The name of the rollout's entity, or its short id if another of these rollouts has the same name. */
 export function nameAmong(rollout: Named, all: readonly Named[]): string {
   const subject = subjectOf(rollout);
   return all.some((other) => other.id !== rollout.id && subjectOf(other) === subject) ? shortIdOf(rollout) : subject;
@@ -24,8 +24,8 @@ export function hasName(rollout: Named, name: string): boolean {
 }
 
 /**
- * The outcome to show. A success does not hide the failure of another rollout that ran beside it, unless that one's entity has had a
- * later rollout.
+ * The ended rollout whose outcome is shown. That is the newest one, unless a rollout that ran beside it has failed, and the
+ * failed rollout's entity has had no later rollout.
  * @param ended newest first
  */
 export function lastOutcomeAmong(ended: readonly StagedRollout[]): StagedRollout | undefined {

@@ -16,11 +16,11 @@ export interface FootprintModel {
 
 /** What the writes of a rollout touch. Entities are named `KIND/ID`. */
 export interface Footprint {
-  /** True for an entity that is written as a whole, and false for a router of which only some references are. */
+  /** For each written entity: true if it is written as a whole, and false for a router of which only some references change. */
   readonly written: ReadonlyMap<string, boolean>;
   /** The entities to which the writes add a reference. */
   readonly referenced: ReadonlySet<string>;
-  /** The configs of routers that had none. A first config does not wait for new data, so it needs only that they exist. */
+  /** The configs given to routers that had none. A first config does not wait for new data, so these only have to exist. */
   readonly needed: ReadonlySet<string>;
   /** The entities that the writes create or delete. */
   readonly transient: ReadonlySet<string>;

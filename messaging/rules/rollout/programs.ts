@@ -20,27 +20,27 @@ import {
 /** One rule of an agent, or one `onConfig` handler. */
 export interface ProgramReport {
   readonly types: readonly string[];
-  /** Whether it has a health check. A router that does not say so leaves that unknown until the check passes. */
+  /** Whether the program has a health check. If the router does not report that, it is `unknown` until a check passes. */
   readonly check: 'present' | 'absent' | 'unknown';
-  /** The result of its own check. Undefined if there is none. */
+  /** The result of the program's own health check. Undefined if there is none. */
   readonly health: RouterHealth | undefined;
-  /** True if it has no config, in a router with several programs. It may then be switched off. */
+  /** True if the program has no config, in a router with several programs. It may then be switched off. */
   readonly isIdle: boolean;
   readonly rejected: readonly Rejection[];
-  /** True if its check is overdue, because other work holds it up, or because it does not end. */
+  /** True if the health check is overdue, because other work delays it or because it does not end. */
   readonly isHeldUp: boolean;
   /** True if somebody else has changed or deleted one of its files. */
   readonly hasDrifted: boolean;
-  /** Those of its types whose config it has lost, so that it serves nothing for them. */
+  /** The types whose config the program has lost, so that it serves nothing for them. */
   readonly lostTypes: readonly string[];
-  /** Those of its types whose newest data gave the same files as the data before it. */
+  /** The types whose newest data rendered to the same files as the data before it. */
   readonly unchangedTypes: readonly string[];
   /**
-   * For each of its types, what it runs while it rejects something: `none`, `unknown` or a hash of the data. Empty if it
-   * rejects nothing, and undefined if no program of the router says what it runs.
+   * For each type, the data that the program runs while it rejects a config: `none`, `unknown` or a hash. Empty if the program
+   * rejects nothing, and undefined if the router reports this for none of its programs.
    */
   readonly runs: ReadonlyMap<string, string> | undefined;
-  /** Present if it keeps new data back until its window opens. */
+  /** Present if the program has new data that waits for the window. */
   readonly waiting?: NonNullable<WindowReport['waiting']>[number] | undefined;
 }
 
@@ -59,9 +59,9 @@ type RouterFields =
 
 /** The files that somebody else has changed or deleted. */
 export interface Drift {
-  /** The first of them. */
+  /** The first few paths. */
   readonly files: readonly string[];
-  /** Undefined if the router does not say it. */
+  /** The total number of files. Undefined if the router does not report it. */
   readonly count?: number | undefined;
   /** The folders into which the agent copies edited files. */
   readonly keptIn?: readonly string[] | undefined;
@@ -76,7 +76,7 @@ export function driftText({ files, count }: Drift): string {
 export const hasRunBefore = ({ ranBefore, reason }: Rejection): boolean =>
   ranBefore ?? reason.includes('rendered again on the router: ');
 
-/** A report as all other code reads it. */
+/** A router's report in the form that all other modules read. */
 export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
   readonly programs: readonly ProgramReport[];
   /** False if the router reports its health and its rejections only as a whole. */
@@ -84,7 +84,7 @@ export interface AppliedReport extends Readonly<Pick<Applied, RouterFields>> {
   /** An agent does nothing with configs of other types. Any other program may read them with `config()`. */
   readonly isAgent: boolean;
   readonly drift: Drift | undefined;
-  /** For {@link wireFormOf}. */
+  /** The report as it was received, for {@link wireFormOf}. */
   readonly received: object;
 }
 
@@ -123,7 +123,7 @@ export function wireFormOf({ received, position, rejected, rejectedCount }: Appl
   return { ...received, position, rejected, rejectedCount };
 }
 
-/** The report once the router has these rules. Their programs stay as they are, or are idle if they are new. */
+/** The report that is expected once the router has these rules. Existing programs keep their state, and new ones are idle. */
 export function withExpectedRules(
   applied: Applied,
   rules: readonly { readonly types: readonly string[]; readonly hasCheck: boolean }[],
@@ -145,7 +145,7 @@ export function programOf(report: AppliedReport | undefined, type: string): Prog
   return report?.programs.find(({ types }) => types.includes(type));
 }
 
-/** The programs that the router's health stands for: those with a config, or all if none has one. */
+/** The programs that determine the router's health: those with a config, or all if none has one. */
 export function activePrograms({ programs }: AppliedReport): readonly ProgramReport[] {
   const active = programs.filter(({ isIdle }) => !isIdle);
   return active.length > 0 ? active : programs;
@@ -155,14 +155,17 @@ export function lostTypesOf(report: AppliedReport | undefined): readonly string[
   return report?.programs.flatMap(({ lostTypes }) => lostTypes) ?? [];
 }
 
-/** The lost types of a router that serves nothing. Beside a program that works, one without a config is switched off on purpose. */
+/**
+ * The lost types of a router that serves nothing. Empty if any program works, because a program without a config then counts as
+ * switched off on purpose.
+ */
 export function unservedTypesOf(report: AppliedReport | undefined): readonly string[] {
   const works = ({ types, health, isIdle, lostTypes }: ProgramReport): boolean =>
     !types.includes(rulesType) && (health?.healthy === true || (!isIdle && lostTypes.length === 0));
   return report?.programs.some(works) ? [] : lostTypesOf(report);
 }
 
-/** The types of the programs that have rejected their first config, and of which nothing shows that they work without one. */
+/** The types of the programs that have rejected their first config, and that are not known to work without a config. */
 export function unstartedTypesOf(report: AppliedReport | undefined): readonly string[] {
   const isUnstarted = ({ types, isIdle, rejected, health }: ProgramReport): boolean =>
     isIdle && rejected.length > 0 && health === undefined && !types.includes(rulesType);
@@ -171,7 +174,7 @@ export function unstartedTypesOf(report: AppliedReport | undefined): readonly st
 
 function programsIn(applied: Applied): readonly ProgramReport[] {
   const { configTypes = [], programs, idle = [], rejected, health } = applied;
-  // If all programs are idle, both lists have them.
+  // If all programs are idle, they are listed in both `programs` and `idle`.
   const active = (programs ?? []).filter(({ types }) => !idle.some((each) => each.types[0] === types[0]));
   const listedAs =
     (isIdle: boolean) =>

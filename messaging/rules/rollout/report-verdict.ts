@@ -130,7 +130,9 @@ export function foreignHarmText(harmed: NonNullable<StageProgress['harmedByOther
 const waitRemedy =
   'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`.';
 
-/** @param shared such as `the config web`; without it, the cluster allows only one rollout at a time */
+/**
+ * @param shared what the two rollouts share, such as `the config web`; absent if the cluster allows only one rollout at a time
+ */
 export function overlapError(
   { title, startedBy }: Pick<StagedRollout, 'title' | 'startedBy'>,
   shared?: string,

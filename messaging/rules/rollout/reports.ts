@@ -64,7 +64,10 @@ export function unhealthyOf(
   return all.length === 0 ? undefined : { count: all.length, routers };
 }
 
-/** Whether a router holds lost data, which no retry changes. A leader of 0.12.0 would pass on no other sign than the reason. */
+/**
+ * Whether a rejection means that the router holds lost data, which a retry cannot change. This compares the reason, because a
+ * leader of 0.12.0 would drop any new field.
+ */
 export const isHeld = ({ reason }: { readonly reason?: string | undefined }): boolean => reason === heldReason;
 export const heldRemedy = 'Take or discard the lost data, as the alarm history-lost in `quorate status` says.';
 
@@ -79,7 +82,7 @@ export function isTroubled(report: AppliedReport | undefined): boolean {
   return report?.health?.healthy === false || Boolean(report?.rejectedCount);
 }
 
-/** Whether a program that handles one of these types is troubled. Without a check, it is as troubled as its router. */
+/** Whether a program that handles one of these types is troubled. For a program without a check, the router's state counts. */
 export function isTroubledIn(report: AppliedReport | undefined, types: readonly string[]): boolean {
   const own = types.flatMap((type) => programOf(report, type) ?? []);
   if (own.length === 0 || own.some(({ check }) => check !== 'present')) return isTroubled(report);

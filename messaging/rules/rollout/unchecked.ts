@@ -1,6 +1,6 @@
 /**
- * An agent's rule without `health` is *unchecked*: its reload succeeds even if the program dies of the config, so it is no
- * evidence for a stage. The planner and the leader both take that rule from here. Pure.
+ * An agent's rule without `health` is *unchecked*: its reload succeeds even if the config kills the program, so it is no evidence
+ * for a stage. The planner and the leader both use this definition. Pure.
  */
 
 import { someNames } from '../../util/words.js';
@@ -16,17 +16,17 @@ import { newDataByRouter } from './router-effects.js';
 
 const allowUncheckedTag = 'allow-unchecked';
 
-/** Whether the tags of a config state that a reload suffices for it. */
+/** Whether the tags of a config state that a successful reload is evidence enough. */
 export function allowsUnchecked(tags: Readonly<Record<string, string>>): boolean {
   return isSetIn(tags, allowUncheckedTag);
 }
 
-/** What it shows that a router has taken a config. `none` is for a router that cannot try it. */
+/** Whether it counts as evidence that a router has accepted a config. `none` is for a router that cannot try the config. */
 export type Evidence = 'counts' | 'unchecked' | 'unknown' | 'none';
 
 /**
- * @param runsConfig whether the router is known to run a config of the type. An agent before 0.13.0 may not say whether a
- * rule has a check, but a check would then have a result.
+ * @param runsConfig whether the router is known to run a config of the type. An agent before 0.13.0 may not report whether a rule
+ * has a check. But if the rule runs a config and has a check, the report has a health result.
  */
 export function evidenceOf(
   report: AppliedReport | undefined,
@@ -43,7 +43,7 @@ export function evidenceOf(
 export interface ReportingFleet {
   readonly isOnline: (router: string) => boolean;
   readonly appliedOf: (router: string) => AppliedReport | undefined;
-  /** Whether the router is known to run what the model gives it of this type. */
+  /** Whether the router is known to run the model's current config of this type. */
   readonly isCurrent: (router: string, type: string) => boolean;
 }
 
@@ -53,12 +53,12 @@ export interface Trial {
   readonly isOnline: boolean;
   readonly type: string;
   readonly config: string;
-  /** What needs a canary for this data: the config if it is shared, and otherwise the site configs of its type. */
+  /** The unit that needs a canary: the config if it is shared, and otherwise all site configs of its type. */
   readonly subject: string;
   readonly evidence: Evidence;
 }
 
-/** The tags count as they are after the change, so the change itself can add `allow-unchecked`. */
+/** Lists the trials of a change. It uses the tags from after the change, so that the change itself can add `allow-unchecked`. */
 export function trialsIn(
   { before, after }: Readonly<Record<'before' | 'after', readonly Entity[]>>,
   { isOnline, appliedOf, isCurrent }: ReportingFleet,
@@ -106,9 +106,9 @@ export function uncheckedRouters(trials: readonly Trial[]): ReadonlySet<string> 
 }
 
 /**
- * Refuses a change if only unchecked rules could test it, or could test a part of it that reaches several routers. A part
- * that reaches one router has no canary in any case.
- * @param withoutStages the way to write the change at once
+ * Refuses a change if only unchecked rules could test it, or could test one of its parts that reaches several routers. A part
+ * that reaches only one router has no canary in any case.
+ * @param withoutStages the advice on how to write the change at once
  */
 export function uncheckedRefusal(trials: readonly Trial[], withoutStages: string): QuorateError | null {
   const parts = [...Map.groupBy(trials, ({ subject }) => subject).values()].filter(({ length }) => length > 1);
@@ -118,7 +118,7 @@ export function uncheckedRefusal(trials: readonly Trial[], withoutStages: string
     : uncheckedError('no router can confirm this change', untestable, withoutStages);
 }
 
-/** @param trials those that {@link hasOnlyUnchecked} */
+/** @param trials trials for which {@link hasOnlyUnchecked} is true */
 export function uncheckedError(
   what: string,
   trials: readonly Omit<Trial, 'subject'>[],
@@ -131,7 +131,7 @@ export function uncheckedError(
     'Nothing was changed.',
     ...(away.length > 0 ? [`${away[0]} could confirm it, but is offline.`] : []),
     'Add `health` to the rule, and restart the agent unless the rule is delivered; `health: "true"` states that the reload suffices.',
-    `The tag \`${allowUncheckedTag}: "true"\` on ${configs.length > 1 ? 'the configs' : 'the config'} ${namesText(configs, configs.length)} states that without a login, and can be part of this change.`,
+    `The tag \`${allowUncheckedTag}: "true"\` on ${configs.length > 1 ? 'the configs' : 'the config'} ${namesText(configs, configs.length)} does the same without a login to the site, and can be part of this change.`,
     otherWay,
   ];
   return new QuorateError('check-failed', `${what}: ${uncheckedText(unchecked)}`, { remedy: remedies.join(' ') });

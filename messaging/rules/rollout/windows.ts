@@ -1,4 +1,4 @@
-/** What controllers and commands make of the windows of routers. Pure. */
+/** Evaluates and describes the windows of routers, for controllers and commands. Pure. */
 
 import { formatDuration, someNames } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
@@ -16,7 +16,7 @@ export interface WindowKeeper {
   readonly applied?: { readonly window?: WindowReport | undefined } | undefined;
 }
 
-/** Whether a router is known not to keep a window. One that has never been heard is trusted to. */
+/** Whether a router is known to ignore its window. A router that has never reported is assumed to keep it. */
 export function ignoresWindow({ plainOnly, position, applied }: WindowKeeper): boolean {
   return plainOnly === true || (position !== null && applied?.window === undefined);
 }
@@ -29,7 +29,7 @@ export function ignoredWindowError(routers: readonly string[]): QuorateError {
   );
 }
 
-/** Why the status names a router that has a window, if it does. */
+/** The problem with a router's window that the status should show, if there is one. */
 export function windowTrouble(
   windows: Windows,
   router: WindowKeeper & { readonly offlineForMs?: number | undefined },
@@ -46,7 +46,10 @@ export function windowTrouble(
     : undefined;
 }
 
-/** Undefined if there are none. Beyond a few different times, the last group has all that are left. */
+/**
+ * Groups waiting routers by the time at which their windows open; undefined if none waits. If there are too many different times,
+ * the last group has all remaining routers.
+ */
 export function waitingRouters(
   all: readonly { readonly id: string; readonly until: number | null }[],
 ): WaitingRouters | undefined {
@@ -71,8 +74,8 @@ export function waitingText(waiting: WaitingRouters): string {
 }
 
 /**
- * When the first router of each stage can take the change, if each stage passes one bake time after its last. Undefined if no stage
- * has to wait.
+ * Estimates when the first router of each stage can take the change, assuming that a stage passes one bake time after its last
+ * router has taken it. Undefined if no stage has to wait.
  * @param stages the windows of the online routers of each stage
  */
 export function stageBeginnings(

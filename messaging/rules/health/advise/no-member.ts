@@ -50,7 +50,7 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
     return {
       ...reason,
       sentence: `No member is reachable, but the cluster ${facts.cluster} has existed${evidence}.`,
-      remedy: `${start || startMembers} ${besideRemoved(running, commands) ?? restoreIfLost}`,
+      remedy: `${start || startMembers} ${adviceIfRemovedRuns(running, commands) ?? restoreIfLost}`,
     };
   }
   const expected = Math.max(...blank.map(({ bootstrapExpect }) => bootstrapExpect ?? 0), 0);
@@ -71,8 +71,11 @@ export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): R
   };
 }
 
-/** No new cluster begins while a removed controller runs. One that still has its log can be recovered instead. */
-function besideRemoved(running: readonly NodeStatus[], commands: RemedyCommands): string | undefined {
+/**
+ * The advice if a removed controller is running, which prevents a new cluster from starting. If that controller still has its
+ * log, the cluster can be recovered from it instead.
+ */
+function adviceIfRemovedRuns(running: readonly NodeStatus[], commands: RemedyCommands): string | undefined {
   const { ifLost } = recoveryAdvice(running, commands);
   if (ifLost !== undefined)
     return `If none can start, continue from the log of a removed member, without the changes made since: ${ifLost} Then restore any newer disk (${saveFromDisk}) or backup: \`quorate restore FILE\`.`;

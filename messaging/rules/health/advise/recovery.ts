@@ -3,7 +3,7 @@ import { newerThan, recoveryLine, saveModelLine, viewOfRecovery } from '../../op
 import type { RemedyCommands } from '../word/commands.js';
 
 export interface RecoveryAdvice {
-  /** What comes before any other step; empty if nothing does. */
+  /** The advice that must be followed before any other step; empty if there is none. */
   readonly first: string;
   /** Completes "If they are permanently lost,". Undefined if no running controller has a log. */
   readonly ifLost: string | undefined;

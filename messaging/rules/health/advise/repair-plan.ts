@@ -130,7 +130,7 @@ function mayStart(facts: ClusterFacts, step: RepairStep): step is WorkflowStep {
 
 export const runsOperation = (facts: ClusterFacts): boolean => leaderOf(facts)?.record.status.operation != null;
 
-/** Like {@link mayStart}, and no running operation holds the step up either. */
+/** Like {@link mayStart}, but also requires that no operation is running. */
 export const mayStartNow = (facts: ClusterFacts, step: RepairStep): step is WorkflowStep =>
   !runsOperation(facts) && mayStart(facts, step);
 

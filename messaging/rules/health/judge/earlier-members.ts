@@ -1,9 +1,9 @@
-/** Finds the members that hold back the baseline of gates, because they run, or last ran, too early a release. Pure. */
+/** Finds the members whose release is too old for the baseline of gates, and which therefore keep it from being raised. Pure. */
 import { hasBaseline } from '../../../wire/feature-gates.js';
 import { peerVersionMin } from '../../../wire/protocol.js';
 import type { NodeStatus } from '../../../wire/schemas/status.js';
 
-/** A member without a status is judged by its record. Once the baseline is raised, no member can hold it back. */
+/** A member without a status is judged by the version in its member record. Once the baseline is raised, the result is empty. */
 export function earlierMembers(statuses: readonly NodeStatus[]): readonly string[] {
   if (statuses.some(({ gates }) => hasBaseline(gates))) return [];
   const newest = statuses.find(({ raft }) => raft?.role === 'leader') ?? statuses[0];

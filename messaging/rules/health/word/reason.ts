@@ -35,7 +35,7 @@ export interface Reason extends Statement {
   readonly operation?: string;
   /** For a failed operation, whether it can be resumed. */
   readonly resumable?: boolean;
-  /** The change of the model that is concerned, as the operands of an undo: `r42@3`, or `r42@3 config/web`. */
+  /** The model change that the reason is about, as the operands of an undo: `r42@3`, or `r42@3 config/web`. */
   readonly change?: string;
   /** If the reason is an alarm, the time when it was raised, in milliseconds since 1970 by the controller's clock. */
   readonly since?: number | null;

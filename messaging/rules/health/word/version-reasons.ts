@@ -19,7 +19,7 @@ export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
 }
 
 function earlierReasons(statuses: readonly NodeStatus[], earlier: readonly string[]): readonly Reason[] {
-  // A member of this release has an alarm with its own remedy, which a second one must not contradict.
+  // If a member has already raised an alarm about this, add no second remedy that could contradict the alarm's.
   const hasAlarm = statuses.some(({ alarms }) =>
     alarms.some(({ code }) => code === 'unsupported-version' || code === 'gate-closed'),
   );
@@ -29,7 +29,7 @@ function earlierReasons(statuses: readonly NodeStatus[], earlier: readonly strin
       code: 'mixed-versions',
       level: 'info',
       sentence: `${inOrder(earlier)} last ran a release before ${peerReleaseMin}. Until that changes, a leader of a later release accepts no changes.`,
-      // Whether a silent member is removed or replaced is left to the plan of repair.
+      // The remedy does not say whether to remove or to replace a silent member, because the repair plan decides that.
       remedy: `Run ${peerReleaseMin} on ${inOrder(earlier)} first. A member that is gone for good must leave the cluster.`,
       node: null,
     },
