@@ -57,7 +57,7 @@ export function encodeBlock(block: Block): Uint8Array {
   return Buffer.from(tags[block.type] + JSON.stringify(block.type === 'page' ? block.entries : block.parts));
 }
 
-/** Undefined if the bytes are no block. */
+/** Undefined if the bytes are not a valid block. */
 export function decodeBlock(encoded: Uint8Array): Block | undefined {
   const bytes = Buffer.from(encoded.buffer, encoded.byteOffset, encoded.byteLength);
   const tag = bytes.toString('latin1', 0, 1);
@@ -87,7 +87,7 @@ export interface UnpackedBlock {
   readonly bytes: number;
 }
 
-/** Undefined if the bytes are no packed block. */
+/** Undefined if the bytes are not a valid packed block. */
 export function unpackBlock(packed: Uint8Array): UnpackedBlock | undefined {
   const encoded = tryOr(() => inflateRawSync(packed, { maxOutputLength: blockBytesMax }), undefined);
   const block = encoded && decodeBlock(encoded);

@@ -1,7 +1,7 @@
 /**
- * Cuts files and folders into blocks. The cuts depend on the nearby content and not on offsets, so a change, an insertion
- * included, alters only the blocks around it. Equal contents are recognised by their root, so changing a number here
- * would make every stored folder look changed.
+ * Cuts files and folders into blocks. The cuts depend on the nearby content and not on offsets, so a change or an insertion
+ * alters only the blocks around it. Do not change the constants here: contents are compared by their root, so every stored folder
+ * would look changed.
  */
 import { hash } from 'node:crypto';
 import { byCodeUnit } from '../wire/model/entity-hash.js';
@@ -41,7 +41,7 @@ function chunkEnd(bytes: Uint8Array, start: number): number {
   return last;
 }
 
-/** Returns the root of a file. */
+/** Cuts a file into blocks, and returns the hash of its root. */
 export function buildFile(bytes: Uint8Array, sink?: BlockSink): string {
   const parts: string[] = [];
   for (let start = 0; start < bytes.length || parts.length === 0;) {
@@ -53,7 +53,7 @@ export function buildFile(bytes: Uint8Array, sink?: BlockSink): string {
   return first !== undefined && second === undefined ? first : add({ type: 'file', parts }, sink);
 }
 
-/** Returns the root of a folder whose files have been built. */
+/** Builds the blocks of a folder whose files are already built, and returns the hash of its root. */
 export function buildFolder(entries: readonly FolderEntry[], sink?: BlockSink): string {
   const parts: string[] = [];
   let page: FolderEntry[] = [];

@@ -12,21 +12,21 @@ import { asReference, mapReferences, referenceValue } from './references.js';
 
 export const isText = (bytes: Uint8Array): boolean => isUtf8(bytes) && !bytes.includes(0);
 
-/** How the files that are not plain texts appear. */
+/** Decides how links and binary files appear in expanded data. */
 export interface FileView {
   entries(entries: readonly FolderEntry[]): readonly FolderEntry[];
   bytes(bytes: Buffer): unknown;
   link(target: string): unknown;
 }
 
-/** For programs and people. */
+/** The view for programs and people. */
 export const programView: FileView = {
   entries: followLinks,
   bytes: (bytes) => ({ '/base64': bytes.toString('base64') }),
   link: (target) => ({ '/link': target }),
 };
 
-/** Every file is a string, with one character for each byte that is not text. */
+/** The view for schema validation. Every file is a string, and a binary file has one character for each byte. */
 export const schemaView: FileView = {
   entries: followLinks,
   bytes: (bytes) => bytes.toString('latin1'),
@@ -34,8 +34,8 @@ export const schemaView: FileView = {
 };
 
 /**
- * A file becomes its text, and a folder a map from paths to texts.
- * @param isRead the files at any other place become empty texts, and their blocks are not needed
+ * Replaces each reference: a file with its text, and a folder with a map from paths to texts.
+ * @param isRead whether the files at a path in the data are read. The others become empty texts, and need no blocks.
  * @throws QuorateError `contents-missing`
  */
 export function expandData(
@@ -50,7 +50,7 @@ export function expandData(
   );
 }
 
-/** Expands one version of data after the other, and reads only the texts that the previous one did not have. */
+/** Returns a function that expands successive versions of data. It reuses the texts that it has read for the previous version. */
 export function createExpander(blocks: Blocks): (data: unknown) => unknown {
   let files = new Map<string, NonNullable<unknown>>();
   return (data) => {
@@ -90,8 +90,8 @@ interface StoredData {
 }
 
 /**
- * One side of a comparison for people. Files that the other side has in the same place are left out, and those that are
- * no texts are only described. @throws QuorateError `contents-missing`
+ * Expands one side of a diff. Files that are the same on the other side are left out, and binary files are only described.
+ * @throws QuorateError `contents-missing`
  */
 export function differingFiles(own: StoredData, other: StoredData): unknown {
   return mapReferences(own.data, (reference, path) => {

@@ -1,18 +1,18 @@
 /** The rules for the names in a delivered folder, which `!folder` and the agent share. Pure. */
 
-import { folderFilesMax } from './blocks.js';
 import { visibleLine } from '../util/escapes.js';
 import { cached } from '../util/memoize.js';
 import { formatCount } from '../util/words.js';
 import { shortened } from '../wire/kinds/document.js';
+import { folderFilesMax } from './blocks.js';
 
-/** The number of names in a path, including that of the file. */
+/** The maximum number of names in a path, including the file's own name. */
 export const folderDepthMax = 32;
 const nameBytesMax = 255;
 /** The hidden folder in which the agent writes the new files of a rule, and keeps the replaced ones. */
 export const spareFolderOf = (rule: string): string => `.quorate-${rule}~`;
 export const isSpareFolder = (name: string): boolean => /^\.quorate-.*~$/.test(name);
-/** An agent of 0.12.0 writes each file under this name. */
+/** Reserved, because an agent of 0.12.0 uses this name for its temporary files. */
 const temporaryName = '.quorate-new';
 
 const quoted = (path: string): string => `"${visibleLine(shortened(path))}"`;
@@ -32,7 +32,7 @@ export function namesProblem(paths: readonly string[]): string | undefined {
   return collision(paths, (path) => path.normalize('NFC'), 'Unicode form');
 }
 
-/** Names the first two paths, or folders above them, that a file system which ignores case cannot tell apart. */
+/** Describes the first two paths, or parent folders, that a case-insensitive file system cannot tell apart. */
 export const caseCollision = (paths: Iterable<string>): string | undefined =>
   collision(paths, (path) => path.normalize('NFC').toUpperCase().toLowerCase().normalize('NFC'), 'case');
 

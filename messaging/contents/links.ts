@@ -3,7 +3,7 @@ import { type FolderEntry, folderBytesMax, folderFilesMax, isFileEntry } from '.
 
 export type LinkEntry = Extract<FolderEntry, { type: 'link' }>;
 
-/** The paths of a folder, with the subfolders that they imply. The folder itself has the empty path. */
+/** The type of each path in a folder, including the subfolders that the paths imply. The folder itself has the empty path. */
 export function typesOf(
   entries: readonly Pick<FolderEntry, 'path' | 'type'>[],
 ): ReadonlyMap<string, FolderEntry['type']> {
@@ -16,8 +16,8 @@ export function typesOf(
 }
 
 /**
- * The delivered file or subfolder to which a link leads through no other link; undefined if it leads anywhere else.
- * The path is followed name by name, as the system does: `sub/up/../secret` leaves the folder if `up` is a link.
+ * The delivered file or subfolder that a link points to. Undefined if the link leads anywhere else, or through another link. The
+ * target is resolved name by name, as the kernel does: `sub/up/../secret` may leave the folder if `up` is a link.
  * @param folders the absolute paths of the folder on the site, if they are known
  */
 export function innerTarget(
@@ -39,8 +39,8 @@ export function innerTarget(
 }
 
 /**
- * The entries as a program sees them that opens each path: a link to a delivered file becomes that file, and a link to a
- * subfolder becomes the files in it. Links stay if following them would exceed twice the limits of a folder.
+ * Resolves the links among the entries, as a program that opens each path would: a link to a delivered file becomes that file,
+ * and a link to a subfolder becomes the files in it. No link is resolved if the result would exceed twice the limits of a folder.
  */
 export function followLinks(entries: readonly FolderEntry[]): readonly FolderEntry[] {
   if (!entries.some(({ type }) => type === 'link')) return entries;

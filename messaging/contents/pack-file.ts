@@ -1,6 +1,6 @@
 /**
- * The file in which a router keeps blocks. It is a sequence of records: the hash in 32 bytes, the size of the packed
- * block in 4, one byte that is 1 if the block has children, and the packed block. Records are only appended, so a change
+ * The file in which a router keeps blocks. It is a sequence of records. Each has the hash (32 bytes), the size of the packed
+ * block (4 bytes), a byte that is 1 if the block has children, and the packed block. Records are only appended, so a change
  * writes only its own blocks, and a crash can damage only the end.
  */
 
@@ -62,7 +62,7 @@ export class PackFile {
     return packed;
   };
 
-  /** Reads every block. */
+  /** Verifies every block, and forgets the damaged ones. */
   forgetDamaged(): void {
     for (const hash of this.#blocks.keys())
       if (unpackBlock(this.packed(hash) ?? new Uint8Array())?.hash !== hash) this.#blocks.delete(hash);
@@ -73,7 +73,7 @@ export class PackFile {
     for (const { hash, packed, hasChildren } of blocks)
       this.#blocks.set(hash, { hasChildren, bytes: packed.length, at: packed });
     this.#using('a', (file) => {
-      // Somebody has deleted or cut the file, and with it the blocks that were read from it.
+      // Somebody has deleted or truncated the file, so the blocks that were stored in it are lost.
       if (fstatSync(file).size < this.#end) this.#keepInMemoryOnly();
       ftruncateSync(file, this.#end);
       writeFileSync(file, Buffer.concat(blocks.map(recordOf)));

@@ -8,7 +8,7 @@ export type PackedBlocks = (hash: string) => Uint8Array | undefined;
 /** @throws QuorateError `contents-missing` */
 export type Blocks = (hash: string) => Block;
 
-/** A damaged block counts as missing. */
+/** Verifies each block against its hash when it is read. A damaged block counts as missing. */
 export function verifiedBlocks(packedOf: PackedBlocks): Blocks {
   return (hash) => {
     const packed = packedOf(hash);
@@ -39,7 +39,9 @@ export function readFolder(blocks: Blocks, root: string): readonly FolderEntry[]
   });
 }
 
-/** Yields each block of these trees once, children before their parents. Trees in `seen` are left out, and it grows. */
+/**
+ * Yields the hash of each block of these trees once, children before their parents. Skips the trees in `seen`, and adds to it.
+ */
 export function* hashesIn(
   childrenAt: (hash: string) => readonly string[],
   roots: Iterable<string>,

@@ -1,6 +1,6 @@
 /**
- * References to stored contents within the data of a config: `{ "/file": ROOT }` and `{ "/folder": ROOT }`. The keys
- * begin with a slash so that no reader can take a reference for a folder with one file.
+ * References to stored contents within the data of a config: `{ "/file": ROOT }` and `{ "/folder": ROOT }`. The keys begin with a
+ * slash, so that a reference cannot be mistaken for a folder with one file.
  */
 import { isJsonMap } from '../wire/kinds/document.js';
 
@@ -32,11 +32,14 @@ export const hasReferences = (value: unknown): boolean => referencesIn(value).le
 
 export const rootsIn = (value: unknown): readonly string[] => [...new Set(referencesIn(value).map(({ root }) => root))];
 
-/** The references of an entity, or of a write. Only the spec of a config has any: elsewhere such a map is ordinary data. */
+/**
+ * The references of an entity or of a write. Only the spec of a config can have references. Elsewhere, such a map is ordinary
+ * data.
+ */
 export const referencesOf = ({ kind, spec }: { readonly kind: string; readonly spec?: unknown }) =>
   kind === 'config' ? referencesIn(spec) : [];
 
-/** Replaces each reference. The parts of the value that have none are shared with the result. */
+/** Replaces each reference in a value. Parts without references are shared with the result, not copied. */
 export function mapReferences(
   value: unknown,
   replace: (reference: ContentReference, path: readonly string[]) => unknown,

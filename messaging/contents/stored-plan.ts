@@ -1,6 +1,6 @@
 /**
- * The plan of a large rollout as contents. Its writes are cut into pieces, each a file of JSON that is quick to read. The
- * root is a further file, the outline, which names the pieces and has all that the state machine needs.
+ * Stores the plan of a large rollout as contents. Its writes are cut into pieces, each a JSON file that is quick to read. The
+ * root is one more file, the outline, which lists the pieces and has everything that the state machine needs.
  */
 
 import * as z from 'zod';
@@ -12,7 +12,7 @@ import { plannedWriteSchema, type RolloutPlan, rolloutPlanSchema } from '../wire
 import { type BlockSink, buildFile } from './build.js';
 import { referencesOf } from './references.js';
 
-/** The leader holds the plan in memory, and judges it as a whole before it starts. */
+/** The size is limited because the leader holds the whole plan in memory, and validates it before the rollout starts. */
 export const planBytesMax = 32 * 2 ** 20;
 const pieceBytes = 256 * 1024;
 

@@ -57,7 +57,7 @@ export function decodeText(bytes: Buffer, where: string, options: TextFileOption
   const decoder = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8', { fatal: true });
   const text = tryOr(() => decoder.decode(bytes), null);
   if (text === null) throw new QuorateError(code, `${where} is not valid ${decoder.encoding.toUpperCase()}`, saveAgain);
-  // A crash can leave zeros in place of a file's end. A parser would take them for text, and miss what they have replaced.
+  // A crash can leave zeros in place of a file's end. A parser would read them as text, and not notice that data is missing.
   if (text.includes('\0'))
     throw new QuorateError(
       code,

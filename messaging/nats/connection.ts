@@ -341,10 +341,16 @@ export function asConnectionError(
   servers: readonly string[],
   files: Pick<ConnectionOptions, 'credsFile' | 'tls'> = {},
 ): QuorateError {
-  return error instanceof QuorateError ? error : withProxyNamed(worded(error, servers.join(', '), files), error);
+  return error instanceof QuorateError
+    ? error
+    : withProxyNamed(describeFailure(error, servers.join(', '), files), error);
 }
 
-function worded(error: unknown, where: string, files: Pick<ConnectionOptions, 'credsFile' | 'tls'>): QuorateError {
+function describeFailure(
+  error: unknown,
+  where: string,
+  files: Pick<ConnectionOptions, 'credsFile' | 'tls'>,
+): QuorateError {
   const reason = reasonOf(error);
   const failure = natsFailureOf(error);
   const refused = `the NATS server at ${where} refused the connection: ${reason}`;

@@ -93,7 +93,8 @@ export function managedProcess(
       this.startedAt = Date.now();
       const { main = quorateMain, env: more, stderrTo } = this.launch;
       const args = [...argumentsFor(dataDirectory), ...once];
-      // The directory is temporary, so backups are of no use. Another build may not know this value.
+      // The directory is temporary, so backups are of no use. Only this build gets the setting, because another may not know
+      // `off`.
       const defaults = main === quorateMain && { QUORATE_BACKUP_EVERY: 'off' };
       const options = { name: id, env: { ...defaults, ...env, ...more }, stderrTo };
       started.push(await (start?.(id, args) ?? startProcess(process.execPath, [main, ...args], options)));

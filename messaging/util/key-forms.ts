@@ -1,6 +1,6 @@
 /**
- * Finds the secret parts of private keys in the forms other than the complete blocks of `private-keys.ts`. Only words that look
- * like key material are found, so that no directive can hide from a reviewer. Pure.
+ * Finds the secret parts of private keys in all forms except complete blocks, which `private-keys.ts` handles. Only words that
+ * look like key material match, so that masking cannot hide a directive from a reviewer. Pure.
  */
 import { gap } from './private-keys.js';
 
@@ -11,7 +11,7 @@ export interface Range {
 }
 
 interface Word extends Range {
-  /** Its base64, without escapes. */
+  /** The word's base64 digits, with escapes decoded. */
   readonly digits: string;
 }
 
@@ -29,7 +29,9 @@ const digitsOf = (word: string): string =>
     .replaceAll('%3D', '=');
 const joined = (run: Run): string => run.map(({ digits }) => digits).join('');
 
-/** The lines of a value have one width, except that the first may begin late, and the last may end early. */
+/**
+ * Whether a word is the next line of a run. All lines of a value have the same width, but the first and the last may be shorter.
+ */
 function continues(run: Run, length: number, { digits }: Word): boolean {
   const width = run.at(-1)?.digits.length ?? 0;
   if (run.at(-1)?.digits.endsWith('=') || (run.length > 1 && width < (run.at(-2)?.digits.length ?? 0))) return false;
@@ -61,7 +63,7 @@ function isMaterial({ digits }: Word): boolean {
   return isMixed || (digits.length >= 40 && /[A-Z]/.test(digits)) || /^[\da-f]{32}$/.test(digits);
 }
 
-/** The key material after each `opening`. A block that already has a fingerprint shows its other lines on purpose. */
+/** Finds the key material after each `opening`. Skips a block that is already masked, whose other lines are shown on purpose. */
 function materialAfter(opening: RegExp): (text: string) => readonly Range[] {
   return (text) =>
     [...text.matchAll(opening)].flatMap(({ 0: head, index }, at, all) => {
@@ -93,10 +95,13 @@ const encodedMarks = [
 ].flatMap(inBase64);
 const hasEncodedMark = (digits: string): boolean => encodedMarks.some((mark) => digits.includes(mark));
 
-/** The object identifiers of the bags for a plain key, an encrypted key and a secret. */
+/** The object identifiers of the PKCS #12 bags for a plain key, an encrypted key and a secret. */
 const keyBags = ['01', '02', '05'].map((last) => Buffer.from(`2a864886f70d010c0a01${last}`, 'hex'));
 
-/** Every form of a private key in DER is a sequence that begins with a small version number. So is a store of PKCS #12. */
+/**
+ * In DER, every form of a private key is a sequence that begins with a small version number. A PKCS #12 store begins like that
+ * too, and counts only if it has a key bag.
+ */
 export function isKeyInDer(bytes: Buffer): boolean {
   const [, form] =
     /^30(?:[0-7].|81..|82....|83......)0201(00(?:30|02)|0104|0130|0330)/.exec(bytes.toString('hex', 0, 12)) ?? [];
@@ -152,7 +157,7 @@ const forms: readonly ((text: string) => readonly Range[])[] = [
       : [],
 ];
 
-/** No key is shorter, so most names and tags need no test. */
+/** No key is shorter than this, so most names and tags need no test. */
 const keyLengthMin = 22;
 
 /** The ranges may overlap. */

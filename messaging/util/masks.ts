@@ -20,7 +20,9 @@ const fingerprint: Mask = (key) => `[private key ${hash('sha256', key).slice(0, 
 
 export const withMaskedKeys = (text: string): string => replaceInText(text, { key: fingerprint });
 
-/** Text that looks like a mask is marked, so that it differs from the secret that it replaces. */
+/**
+ * Masks keys and passwords. Text that already looks like a mask is marked as literal, so that it cannot pass for a masked secret.
+ */
 export function withMasks<Value>(value: Value): Value {
   const numbers = new Map<string, number>();
   const setting: Mask = (secret) => `[secret ${cached(numbers, secret, () => numbers.size + 1)}]`;
@@ -30,7 +32,7 @@ export function withMasks<Value>(value: Value): Value {
   return replaceInData(marked, { key: fingerprint, setting }, '') as Value;
 }
 
-/** The parts of the private keys in JSON data, without the layout of a block. */
+/** The key material of the private keys in JSON data, without line breaks and other layout. */
 export function keysIn(value: unknown): ReadonlySet<string> {
   const keys = new Set<string>();
   const key: Mask = (found) => {
@@ -49,7 +51,7 @@ function replaceInText(text: string, { key, setting }: Masks, name = ''): string
   return replaceRanges(rest, whole ? [whole] : secretRangesIn(rest), setting);
 }
 
-/** Of ranges that overlap, the first and longest counts. */
+/** If ranges overlap, the one that begins first is replaced, or the longest of those that begin together. */
 function replaceRanges(text: string, ranges: readonly Range[], mask: Mask): string {
   let [shown, done] = ['', 0];
   for (const { from, to } of ranges.toSorted((one, other) => one.from - other.from || other.to - one.to)) {
@@ -60,7 +62,7 @@ function replaceRanges(text: string, ranges: readonly Range[], mask: Mask): stri
   return shown + text.slice(done);
 }
 
-/** @param name that of the entry which has this value */
+/** @param name the name of the entry that has this value */
 function replaceInData(value: unknown, masks: Masks, name: string): unknown {
   if (typeof value === 'string' || typeof value === 'number') {
     const text = String(value);
@@ -70,14 +72,14 @@ function replaceInData(value: unknown, masks: Masks, name: string): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const isList = Array.isArray(value);
   const entries = replaceAcrossEntries(Object.entries(value), isList, masks.key);
-  // In a list of arguments, a flag names the item after it.
+  // In a list of arguments, a flag serves as the name of the item after it.
   const isFlag = (each: unknown): each is string => typeof each === 'string' && /^-[\w-]+$/.test(each);
   if (isList)
     return entries.map(([, each], at) => {
       const before = entries[at - 1]?.[1];
       return replaceInData(each, masks, isFlag(before) && !isFlag(each) ? before : name);
     });
-  // The change of a field, and a variable of Kubernetes, have their name beside their values.
+  // A field change (`field`, `before`, `after`) and a Kubernetes variable (`name`, `value`) keep their name in a sibling entry.
   const { field, name: variable }: { field?: unknown; name?: unknown } = value;
   const nameOf = (key: string): string =>
     String((key === 'value' ? variable : key === 'before' || key === 'after' ? field : undefined) ?? key);
@@ -86,9 +88,9 @@ function replaceInData(value: unknown, masks: Masks, name: string): unknown {
   );
 }
 
-/** The short texts of a map or a list also count as the lines of one text, because a key may be spread over them. */
+/** Searches the one-line texts of a map or a list as if they were one text, because a key may be spread over several entries. */
 function replaceAcrossEntries(entries: [string, unknown][], isList: boolean, mask: Mask): [string, unknown][] {
-  // A complete block keeps its single fingerprint.
+  // A complete block is left out here, so that it gets a single fingerprint later.
   const isLine = (each: unknown): each is string =>
     typeof each === 'string' && !each.includes('\n') && !(each.includes('-----BEGIN ') && each.includes('-----END '));
   const lines = entries.map(([key, each]) => (isLine(each) ? `${isList ? '' : `${key}: `}${each}\n` : ''));

@@ -1,9 +1,9 @@
-/** Finds seeds, keys of age, and the base64 of complete blocks of private keys. `key-forms.ts` finds the other forms. Pure. */
+/** Finds NATS seeds, `age` keys, and the base64 of complete private key blocks. `key-forms.ts` finds the other forms. Pure. */
 import { ageKeys } from './secret-shapes.js';
 
 /**
- * A line break may be escaped, as in a JSON, properties or XML file or a URL, and a line may be quoted or commented out.
- * Every repeated group has a limit, because millions of repetitions overflow the stack of the search.
+ * The gap between two lines of a key. The line break may be escaped, as in JSON, properties, XML or a URL, and a line may be
+ * quoted or commented out. Every repeated group has a limit, because millions of repetitions overflow the regex engine's stack.
  */
 export const gap = /(?:\n[ \t]*(?:[#;]|\/\/ )|[\s"']|(?<=["']),|%0[AD]|\\{1,4}[nr\r\n]|&#(?:1[03]|x[AD]);){1,262144}/;
 const blocks =

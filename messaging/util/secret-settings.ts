@@ -1,6 +1,6 @@
 /**
- * Finds the values of settings whose names end in password, secret, token, API key or access key. Only a value of one word is found, so that no
- * directive can hide from a reviewer. Pure.
+ * Finds the values of settings whose names end in password, secret, token, API key or access key. Only values of one word match,
+ * so that masking cannot hide a directive from a reviewer. Pure.
  */
 import { groupsOf, type Range } from './key-forms.js';
 
@@ -11,16 +11,18 @@ const isNoSecret = (value: string): boolean => /^(?:true|false|yes|no|on|off|0|1
 
 const secretName = new RegExp(`${secretEnding}$`, 'i');
 
-/** The tags of Quorate hold only public keys. */
+/** Names that begin with `quorate.` are exempt, because Quorate's own tags hold only public keys. */
 export const isSecretName = (name: string): boolean => secretName.test(name) && !/(?:^|\.)quorate\./.test(name);
 
-/** The secret in the value of a map's entry. It may be a file, whose line break stays. */
+/**
+ * The range of the secret in the value of a map entry. The value may be a file's text, whose final line break is not included.
+ */
 export function secretOfEntry(name: string, value: string): Range | undefined {
   const [range] = isSecretName(name) ? groupsOf(value, /^\s*(\S+)\s*$/dg) : [];
   return range && !isNoSecret(value.trim()) ? range : undefined;
 }
 
-/** A name, which may be in quotes. Those may be escaped, because a text may hold JSON. */
+/** A name, optionally followed by a closing quote. The quote may be escaped, because a text may hold JSON. */
 const name = String.raw`${secretEnding}(?:\\{0,4}["']\]?)?`;
 const assigned = String.raw`[ \t]*(?:=>|[:?+]=|[:=])[ \t]*`;
 /** A character of a value without quotes. In a connection string or a URL, the next setting ends the value. */
@@ -28,7 +30,10 @@ const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
 const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
 const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
 const valueMax = '{1,4096}';
-/** Before a space, the end of a path is no name, and neither is a condition of HAProxy. And an address, a path or a variable after it is part of a directive. */
+/**
+ * A name that only a space separates from its value. The end of a path and a HAProxy condition do not count as such a name. An
+ * address, a path or a variable does not count as its value, because it is part of a directive.
+ */
 const spacedName = String.raw`(?=${secretEnding})(?<!/[\w.-]{0,64}|\bacl[ \t]{1,32}[\w.-]{0,64}|[ \t](?:if|unless)[ \t][\w \t!|.-]{0,200})${name}[ \t]+(?!(?:[a-z]+://\S*|[\w.-]+:\d{1,5}|/[a-z/_.-]*|\$[a-z_]+|publickey|keyboard-interactive)(?![^\s;]))`;
 const pattern = (source: string): RegExp => new RegExp(source, 'dgim');
 
@@ -48,7 +53,8 @@ const patterns: readonly RegExp[] = [
   ),
   // password x, as the last word of a line or a statement
   pattern(String.raw`${spacedName}(?![#:="'{]|\\{1,4}")((?:(?!\\n)[^\s;])${valueMax})(?:${lineEnd}|(?=;))`),
-  // user alice password x1 groups staff. A value of letters alone could be prose, and a line of PAM begins with the name.
+  // user alice password x1 groups staff. The value must not be only letters, which could be prose. The name must not begin the
+  // line, as it does in a PAM file.
   pattern(
     String.raw`\S[ \t]{1,32}[\w-]{0,64}?${spacedName}(?![#:="'{(\[]|\\{1,4}"|[a-z_]+[.,:]?\s)((?:(?!\\n)[^\s;])${valueMax})`,
   ),
@@ -63,7 +69,7 @@ const patterns: readonly RegExp[] = [
   pattern(String.raw`name: [^\s]{0,200}?${name}\s{1,64}value: ["']?([^\s"']+)["']?${lineEnd}`),
   pattern(String.raw`${secretEnding}>\s{0,256}(?:<!\[CDATA\[([^\s<>]+)\]\]>)\s{0,256}</`),
   pattern(String.raw`${secretEnding}>\s{0,256}([^\s<>]+)\s{0,256}</`),
-  // The user and the password may have an @, and the password a slash. A port and a path are no password.
+  // The user and the password may contain an @, and the password a slash. A port followed by a path is not a password.
   pattern(String.raw`://[^\s/:"'\[]{0,200}:(?!\d{1,5}[/?,;]|[$%{][^\s/@]{0,64}/)((?:(?!://)[^\s"']){1,512})@`),
   // In YAML, a value on the next line, or after an anchor or a tag
   pattern(String.raw`${name}:[ \t]*\r?\n[ \t]+["']?(?![-#\[{])([^\s"']{0,4096}[^\s"':])["']?${lineEnd}`),

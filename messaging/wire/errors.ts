@@ -395,7 +395,7 @@ export function isRetryable(error: unknown): boolean {
   return errorTable[error.code].retry && error.details?.['lasting'] !== true;
 }
 
-/** The same error, which clients do not retry. */
+/** A copy of the error, marked so that clients do not retry it. */
 export function asLasting(error: QuorateError): QuorateError {
   return QuorateError.fromWire({ ...error.toWire(), details: { ...error.details, lasting: true } });
 }

@@ -145,8 +145,8 @@ export type FeatureGate = keyof typeof featureGates;
 export const featureGateNames = Object.keys(featureGates) as readonly FeatureGate[];
 
 /**
- * The gates that every supported member understands. The leader accepts no change until all of them are raised, so only
- * the state machine asks for a single one.
+ * The gates that every supported member understands. The leader accepts no change until all of them are raised, so only the state
+ * machine has to test them individually.
  */
 export const baselineGates = featureGateNames.filter((gate) => featureGates[gate].since <= peerVersionMin);
 

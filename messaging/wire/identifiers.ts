@@ -96,8 +96,8 @@ export function parseApplyRequestId(requestId: string): { id: string; planned: n
 }
 
 /**
- * Up to 0.12.0, a large change was a series of rollouts, whose ids are UUIDs of version 8 that begin alike. Returns that
- * beginning for the id of such a part, or of one of its writes.
+ * Up to 0.12.0, a large change was a series of rollouts, whose ids are version 8 UUIDs with a common prefix. Returns that prefix
+ * for the id of such a rollout, or of one of its writes.
  */
 export const seriesOf = (id: string): string | undefined =>
   /^([\da-f]{8}-[\da-f]{4}-8[\da-f]{3}-b[\da-f]{3}-)[\da-f]{12}(?:-\d+)?$/.exec(id)?.[1];

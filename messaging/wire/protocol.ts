@@ -13,8 +13,8 @@ export const protocolVersion = 1;
 export const supportedVersions: VersionRange = { min: 1, max: 15 };
 
 /**
- * The oldest protocol version of the controllers with which a member replicates, and to which a command talks. It is
- * not `supportedVersions.min`, because routers of every version are served, and most messages carry version 1.
+ * The oldest protocol version that a member accepts of other members, and a command of a controller. It is not
+ * `supportedVersions.min`, because routers of every version are served, and most messages carry version 1.
  */
 export const peerVersionMin = 14;
 /** The first release that speaks {@link peerVersionMin}. */

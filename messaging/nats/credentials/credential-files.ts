@@ -128,7 +128,7 @@ function readPem(path: string): string {
 }
 
 function isBinaryCertificate(path: string): boolean {
-  // The constructor also accepts PEM, which may be the damaged text that was just refused.
+  // The constructor also accepts PEM, such as the damaged text that was just refused. So test that the file has the DER bytes.
   return tryOr(() => readBytes(path).includes(new X509Certificate(readBytes(path)).raw), false);
 }
 

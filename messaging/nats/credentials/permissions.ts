@@ -77,7 +77,7 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
 const allVerbs = (Object.keys(apiVerbs) as readonly ApiVerb[]).filter((verb) => subjectVerbOf(verb) === verb);
 /** These change only a temporary file of the controller, and reveal nothing that other reads do not. */
 const downloadVerbs: readonly ApiVerb[] = ['snapshot.open', 'snapshot.read'];
-/** This changes nothing, but reveals what only the sites have. */
+/** These verbs change nothing, but are not for read-only keys, because they reveal data that is otherwise only on the sites. */
 const adminReads: readonly ApiVerb[] = ['routers.inspect'];
 export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter(
   (verb) => (!apiVerbs[verb].changes && !adminReads.includes(verb)) || downloadVerbs.includes(verb),

@@ -36,7 +36,7 @@ export class WebSocketOpener {
     const { host, port } = address;
     const dial = new ProxiedDial(choice, { host, port, lookup, tls: asksForTls(url) ? tls : undefined });
     this.#dial = dial;
-    // Node lets this function deliver its socket later, which the types of `ws` do not say.
+    // Node allows `createConnection` to deliver its socket through a callback, but the types of `ws` do not.
     const createConnection = (_options: unknown, done: (error: unknown, socket?: Socket) => void): void =>
       void dial.connect(timeoutMs).then((socket) => done(null, socket), done);
     const socket = new WebSocket(url, { ...settings, createConnection } as unknown as ClientOptions);

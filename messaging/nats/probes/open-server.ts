@@ -1,4 +1,4 @@
-/** Finds a NATS server on which anyone in the network can send messages to Quorate without a login. */
+/** Detects a NATS server on which anyone in the network can send messages to Quorate without a login. */
 import { randomUUID } from 'node:crypto';
 import { urlOf } from '../address.js';
 import { type ConnectionOptions, connect, type NatsConnection, toNatsOptions } from '../connection.js';
@@ -6,10 +6,10 @@ import { hasLogin, isLoopback } from '../credentials/security.js';
 import { natsFailureOf } from '../failure.js';
 
 /**
- * A server that asks for no login may still keep anonymous clients in another account. So if this client has a login, an
- * anonymous one tries to send it a message.
- * @param options those of the connection
- * @returns `unknown` if that client has failed for another reason than a refusal
+ * Tests whether the server accepts messages to Quorate without a login. A server that asks for no login may still put anonymous
+ * clients into another account. So if this connection has a login, an anonymous client tries to send it a message.
+ * @param options the options with which the connection was made
+ * @returns `unknown` if the anonymous client has failed for a reason other than a refusal
  */
 export async function isOpenToNetwork(
   connection: NatsConnection,

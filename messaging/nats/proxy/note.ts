@@ -1,4 +1,4 @@
-/** Adds the part of a proxy to an error. The error keeps its class and its text, by which it is classified. */
+/** Attaches a note about the proxy to a connection error. The error keeps its class and its text, by which it is classified. */
 import { QuorateError } from '../../wire/errors.js';
 import { NoServerAnswers } from '../failure.js';
 
@@ -19,7 +19,10 @@ export const proxyNoteOf = (error: unknown): ProxyNote | undefined =>
 export const afterProxyNote = (note: ProxyNote, text: string): string =>
   note.type === 'used' ? `${note.sentence}, ${text}` : `${note.sentence}; without a proxy, ${text}`;
 
-/** Names the proxy in `failure`, which words `error`. If the direct way has reached a server, its remedy stays. */
+/**
+ * Adds the proxy note of `error` to `failure`, which is that error as users see it. The remedy of `failure` is kept unless the
+ * proxy has failed and no server has answered directly.
+ */
 export function withProxyNamed(failure: QuorateError, error: unknown): QuorateError {
   const note = proxyNoteOf(error);
   if (note === undefined) return failure;

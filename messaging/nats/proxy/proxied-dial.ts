@@ -1,6 +1,6 @@
 /**
- * One attempt to reach a server for which a proxy is set. The proxy comes first. If it fails or is slow, the direct way is
- * tried too, and the first socket that is ready wins. The proxy resolves the server's name, so a site needs no DNS for it.
+ * One attempt to reach a server for which a proxy is set. The proxy is tried first. If it fails or is slow, a direct connection
+ * is tried too, and the first socket that is ready wins. The proxy resolves the server's name, so a site needs no DNS for it.
  */
 import { EventEmitter, once } from 'node:events';
 import type { ClientRequest } from 'node:http';
@@ -14,18 +14,18 @@ export interface Target {
   readonly port: number;
   /** Undefined for `ws://`. */
   readonly tls: TlsOptions | undefined;
-  /** Only for the direct way. */
+  /** Used only for the direct connection. */
   readonly lookup: LookupFunction | undefined;
 }
 
-/** The proxy has a third of the attempt's time to itself, but no more than this. */
+/** The direct connection starts after a third of the attempt's time limit, or after this time if that is sooner. */
 const headStartMaxMs = 3_000;
 const answerLengthMax = 80;
 
 type ProxyState =
   | { readonly type: 'waiting' }
   | { readonly type: 'failed'; readonly problem: string; readonly remedy: string }
-  /** `error` is that of the TLS handshake with the server. */
+  /** `error` is set if the TLS handshake with the server has failed in the tunnel. */
   | { readonly type: 'tunnel'; readonly error?: unknown };
 
 export class ProxiedDial {
@@ -40,7 +40,7 @@ export class ProxiedDial {
     this.#target = target;
   }
 
-  /** Resolves with a socket that is ready for the WebSocket handshake. Rejects with the error of the direct way. */
+  /** Resolves with a socket that is ready for the WebSocket handshake. Rejects with the error of the direct connection. */
   async connect(timeoutMs: number): Promise<Socket> {
     const directTurn = Promise.withResolvers<void>();
     const timer = setTimeout(directTurn.resolve, Math.min(headStartMaxMs, timeoutMs / 3));
@@ -130,10 +130,10 @@ export class ProxiedDial {
   }
 }
 
-/** The sockets of one way to the server. */
+/** The sockets of one route to the server: through the proxy, or direct. */
 class Way {
   readonly #stop = new AbortController();
-  /** Destroys the socket below TLS. */
+  /** Aborting this signal destroys the TCP socket below TLS. */
   readonly signal = this.#stop.signal;
   #secured: Socket | undefined;
 
@@ -144,7 +144,7 @@ class Way {
   }
 
   async secured(socket: Socket, { host, tls }: Target): Promise<Socket> {
-    // A socket that loses has no other listener.
+    // The losing socket has no other error listener, and an unhandled error would end the process.
     socket.on('error', () => undefined);
     this.signal.throwIfAborted();
     if (tls === undefined) return socket;
@@ -170,15 +170,15 @@ const printable = (text: string): string =>
     .trim()
     .slice(0, answerLengthMax);
 
-/** `ws://` gets a tunnel too, because proxies do not pass on the upgrade of an ordinary request. */
+/** `ws://` needs a tunnel too, because proxies do not forward the WebSocket upgrade of an ordinary request. */
 async function openTunnel({ origin, login }: HttpProxy, { host, port }: Target, signal: AbortSignal): Promise<Socket> {
   const { HttpsProxyAgent } = await import('https-proxy-agent');
   signal.throwIfAborted();
-  // The login is not part of the URL, because the library prints that if DEBUG is set.
+  // The login goes into a header and not into the URL, because the library prints the URL if DEBUG is set.
   const secret = login && Buffer.from(`${login.user}:${login.password}`).toString('base64');
   const headers = secret === undefined ? {} : { 'Proxy-Authorization': `Basic ${secret}` };
   const agent = new HttpsProxyAgent(origin, { headers, signal });
-  // The library would replay a refusal to the real request, which may still succeed the direct way.
+  // Use a dummy request. The library would replay a refusal to the real one, which may still succeed over the direct connection.
   const request = new EventEmitter();
   let refusal: Error | undefined;
   request.once('proxyConnect', ({ statusCode, statusText }: { statusCode: number; statusText: string }) => {

@@ -9,14 +9,16 @@ export type ProxyVariable = (typeof proxyVariables)[number];
 export type ProxyEnv = Readonly<Record<string, string | undefined>>;
 
 export interface HttpProxy {
-  /** `http://HOST:PORT` or `https://HOST:PORT`. It never has the login, so it may be shown. */
+  /** `http://HOST:PORT` or `https://HOST:PORT`. It never includes the login, so it is safe to show. */
   readonly origin: string;
   readonly login?: { readonly user: string; readonly password: string };
 }
 
 export interface ProxyChoice {
   readonly variable: ProxyVariable;
-  /** Null if the variable holds no address of an HTTP proxy. Its value must not be shown then. */
+  /**
+   * Null if the variable is not the address of an HTTP proxy. Its value must then not be shown, because it may hold a password.
+   */
   readonly proxy: HttpProxy | null;
 }
 
@@ -39,7 +41,7 @@ export function parseProxy(text: string): HttpProxy | null {
   return { origin, login: { user: percentDecoded(user), password: percentDecoded(password.join(':')) } };
 }
 
-/** The normal spelling of a proxy, with its password. */
+/** The canonical URL of a proxy, including its password. */
 export function formatProxy({ origin, login }: HttpProxy): string {
   if (login === undefined) return origin;
   return origin.replace('://', `://${encodeURIComponent(login.user)}:${encodeURIComponent(login.password)}@`);
@@ -53,13 +55,16 @@ export function proxyFor(server: string, env: ProxyEnv): ProxyChoice | undefined
   const value = proxyValueOf(env, variable);
   const address = parseAddress(server);
   if (!value || address === null || isLoopback(address.host)) return undefined;
-  // A proxy would take these for its own machine.
+  // The first three are always exempt, because a proxy would resolve them to its own machine.
   const exempt = ['localhost', '0.0.0.0', '::', ...noProxyEntriesOf(proxyValueOf(env, 'NO_PROXY') ?? '')];
   if (exempt.some((entry) => covers(entry, address.host, address.port))) return undefined;
   return { variable, proxy: parseProxy(value) };
 }
 
-/** Follows curl: a name covers its subdomains, and a network covers IP addresses. No name is looked up. */
+/**
+ * Whether an entry of `NO_PROXY` matches, as in curl: a name covers its subdomains, and a network its IP addresses. No name is
+ * looked up.
+ */
 function covers(entry: string, host: string, port: number): boolean {
   if (entry === '*') return true;
   const [, bracketed, plain, onlyPort] = /^(?:\[(.*)\]|([^:]*))(?::(\d+))?$/.exec(entry) ?? [];

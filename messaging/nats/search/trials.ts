@@ -66,7 +66,7 @@ async function candidatesOf(
   { from, lookup = systemLookup, retriesCurrent }: ServerSearch,
 ): Promise<readonly Listed[]> {
   const { host = '', port = 0, hostAndPort = server } = parseAddress(server) ?? {};
-  // A proxy resolves names itself, and the site may have no name server that answers.
+  // Skip the lookup behind a proxy. The proxy resolves names itself, and the site may have no working name server.
   const ips = isIP(host) === 0 && !isTunnelled(from) ? [...new Set(await lookup(host).catch(() => []))] : [];
   const isTls = offersTls(from.info);
   if (ips.length > 1)

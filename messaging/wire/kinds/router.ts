@@ -16,7 +16,7 @@ export const routerKind = defineKind({
     /** If true, paths may begin or end at this router, but not pass through it. */
     noTraversal: z.boolean().default(false),
     configs,
-    /** Outside these times, its programs keep what they run. Needs the gate `windows`. */
+    /** Outside these times, the router's programs take no new data. Needs the gate `windows`. */
     window: windowsSchema,
   },
   references: configReferences,

@@ -8,15 +8,15 @@ import type { Spec } from './kind.js';
 export type Windows = string | readonly string[];
 
 interface Window {
-  /** The days on which it opens. Monday is 1. */
+  /** The days on which the window opens. Monday is 1. */
   readonly days: readonly number[];
-  /** Minutes after midnight of such a day. */
+  /** Minutes after midnight of the opening day. */
   readonly from: number;
   readonly to: number;
   readonly zone: string;
 }
 
-/** Milliseconds since 1970. */
+/** One occurrence of a window, in milliseconds since 1970. */
 export interface Opening {
   readonly opensAt: number;
   readonly closesAt: number;
@@ -31,14 +31,14 @@ const textsOf = (windows: Windows): readonly string[] => [windows].flat().flatMa
 
 /** @throws Error with the cause, for operators */
 function parseWindow(text: string): Window {
-  // A spreadsheet turns a hyphen into a dash.
+  // Accept an en dash too, because spreadsheets turn hyphens into dashes.
   const [, days = 'mon-sun', ...rest] = form.exec(text.trim().replaceAll('–', '-')) ?? [];
   const [fromHour = Number.NaN, fromMinute = 0, toHour = 0, toMinute = 0] = rest.slice(0, 4).map(Number);
   const [from, to, zone] = [fromHour * 60 + fromMinute, toHour * 60 + toMinute, rest[4]];
   if (!(from < dayMinutes && to <= dayMinutes)) throw new Error('is not like `Mon-Fri 22:00-06:00 Europe/Berlin`');
   if (zone === undefined) throw new Error('needs a time zone, such as Europe/Berlin or UTC');
   if (from === to) throw new Error('opens and closes at the same time; a whole day is 00:00-24:00');
-  // Temporal also takes offsets and abbreviations such as EST, which miss summer time.
+  // Temporal also accepts offsets and abbreviations such as EST. They are refused, because they ignore daylight saving time.
   if (!/^UTC$|^[a-z]+\/[\w/+-]+$/i.test(zone) || !tryOr(() => new Temporal.ZonedDateTime(0n, zone), undefined))
     throw new Error(`has the unknown time zone ${zone}; use a name such as Europe/Berlin, or UTC`);
   return { days: days.split(',').flatMap(parseDays), from, to: to > from ? to : to + dayMinutes, zone };
@@ -68,8 +68,8 @@ export function windowsOf(router: { readonly spec: Spec } | null | undefined): W
 }
 
 /**
- * A time that summer time skips counts as the time after the change. A time that it repeats opens a window at its first occurrence,
- * and closes one at its second.
+ * The occurrence of a window that is open at `at`, or else the next one. A time that daylight saving skips counts as the moment
+ * of the clock change. A time that occurs twice opens a window at its first occurrence, and closes one at its second.
  */
 function openingOf({ days, from, to, zone }: Window, at: number): Opening | undefined {
   const today = Temporal.Instant.fromEpochMilliseconds(Math.floor(at)).toZonedDateTimeISO(zone).toPlainDate();
@@ -80,7 +80,7 @@ function openingOf({ days, from, to, zone }: Window, at: number): Opening | unde
     return (isSkipped ? (zoned.add({ nanoseconds: 1 }).getTimeZoneTransition('previous') ?? zoned) : zoned)
       .epochMilliseconds;
   };
-  // A weekly window may fall into the hour that summer time skips.
+  // Search two weeks ahead, because a weekly window may fall entirely into the hour that daylight saving skips.
   for (let ahead = -1; ahead <= 14; ahead += 1) {
     const day = today.add({ days: ahead });
     if (!days.includes(day.dayOfWeek)) continue;
@@ -90,7 +90,7 @@ function openingOf({ days, from, to, zone }: Window, at: number): Opening | unde
   return undefined;
 }
 
-/** The window that is open at this time, or else the next. Undefined if this machine knows the zone of none of them. */
+/** The window that is open at this time, or else the next one. Undefined if this machine knows none of their time zones. */
 export function openingAt(windows: Windows, at: number): Opening | undefined {
   const openings = textsOf(windows).flatMap((text) => tryOr(() => openingOf(parseWindow(text), at), undefined) ?? []);
   return openings.sort((one, other) => one.opensAt - other.opensAt)[0];
@@ -99,7 +99,10 @@ export function openingAt(windows: Windows, at: number): Opening | undefined {
 export const knowsZones = (windows: Windows): boolean =>
   textsOf(windows).every((text) => tryOr(() => parseWindow(text), undefined));
 
-/** Returns a function that says when a router can next take a change, which is `at` if it can now. A fleet has few different windows. */
+/**
+ * Returns a function that gives the time at which a router can next take a change, which is `at` if its window is open. The
+ * results are cached, because a fleet has few different windows.
+ */
 export function nextChances(at: number): (windows: Windows | undefined) => number {
   const known = new Map<string, number>();
   return (windows) =>

@@ -1,4 +1,6 @@
-/** Lets two rollouts change a router's references of different types: each writes only the references that it changes. Pure. */
+/**
+ * Lets two rollouts change different config references of the same router: each writes only the references that it changes. Pure.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { configIdsOf } from '../kinds/config.js';
@@ -17,10 +19,10 @@ export function changedConfigsBetween(before: Holder, after: Holder): string[] {
 }
 
 /**
- * The patch of a write, for the router as it is now.
+ * Adapts the patch of a write to the router's current references.
  *
- * Example: a rollout was planned to turn `[web1, dns1]` into `[web2, dns1]`. If another has replaced `dns1` with `dns2` since, the
- * patch has `[web2, dns2]`.
+ * Example: a rollout was planned to turn `[web1, dns1]` into `[web2, dns1]`. If another has replaced `dns1` with `dns2` since,
+ * the patch has `[web2, dns2]`.
  */
 export function patchFor(held: Holder | undefined, { patch, changedConfigs }: Write): EntityPatch {
   if (held === undefined || changedConfigs === undefined || patch.spec?.['configs'] === undefined) return patch;
@@ -36,7 +38,7 @@ export function setsOnly({ name, tags = {}, spec = {} }: EntityPatch, ...fields:
   return name === undefined && Object.keys(tags).length === 0 && Object.keys(spec).every((key) => fields.includes(key));
 }
 
-/** The references that a write changes, unless it changes more of its entity. */
+/** The config references that a write changes. Undefined if the write also changes anything else in its entity. */
 export function partOf({ patch, changedConfigs }: Write): readonly string[] | undefined {
   return setsOnly(patch, 'configs') ? changedConfigs : undefined;
 }
