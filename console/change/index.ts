@@ -61,14 +61,15 @@ export interface RunSettings extends Operator, WaitSettings, Partial<Pick<Confir
 /**
  * Waits for the routers, unless the flags turn that off.
  * @param position of the last write; null if there was none
- * @param entities those of the command's files, unless the intent describes them. They are judged if nothing was written.
+ * @param entities the entities of the command's files, if the intent does not describe them. If nothing was written, the wait
+ * checks that the routers run these.
  */
 export type AwaitRouters = (
   position: Position | null,
   entities?: Iterable<Pick<Entity, 'kind' | 'id'>>,
 ) => Promise<ReportSummary | undefined>;
 
-/** The command's own part of a write: the change, the output, and the requests. */
+/** The parts of a write that each command supplies: the change, the output, and the requests. */
 export interface Write {
   /** Null if no check applies to the write. No request is then sent before it. */
   readonly state: RolloutState | null;
@@ -181,7 +182,8 @@ async function carryOut(run: Run, write: Write, plan: WritePlan): Promise<'done'
 
 async function writeAtOnce({ context, session: { client }, given }: Run, write: Write, plan: WritePlan): Promise<void> {
   const { state, intent } = write;
-  // Stages that a policy or a flag asks for always wait, so the repetition of such an `apply` must not succeed without it.
+  // An `apply` with stages from a policy or a flag always waits for the routers. When it is repeated and has nothing to write,
+  // it must wait too, or it would succeed without a confirmation.
   const isRepeated = intent.files && intent.writes.length === 0 && (state?.policy ?? given.stages) != null;
   const flags = isRepeated && intent.staging ? { ...given, wait: true } : given;
   const waits = isWaiting(flags);
@@ -214,7 +216,7 @@ async function reportRollout(
   await write.reportRollout?.(print, plan, ended);
 }
 
-/** Null if the plan has no rollout. */
+/** Continues or starts the rollouts of the plan, and follows them. Returns null if the plan has no rollout. */
 async function rollOut(
   context: CommandContext,
   state: RolloutState,
@@ -238,12 +240,14 @@ async function rollOut(
   return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
 }
 
-/** It may be that of another team, whose change is in the same files. */
+/**
+ * Warns that `--now` is not applied to a rollout that other files have started, because the rollout may belong to another team.
+ */
 function unhurriedWarning(context: CommandContext, rollout: StagedRollout): string {
   return `--now does not apply to the rollout of ${clean(rollout.title)}, which other files have started. Hurry it with \`${rolloutCommand(context, 'resume --now', rollout)}\``;
 }
 
-/** Says what the plan would do with an unfinished rollout. */
+/** Describes what the plan would do with the unfinished rollouts. */
 export function rolloutNotices({ aborts, continues }: WritePlan): readonly string[] {
   if (continues !== undefined)
     return continues.map(
@@ -253,7 +257,10 @@ export function rolloutNotices({ aborts, continues }: WritePlan): readonly strin
   return aborts === undefined ? [] : [abortNotice(aborts)];
 }
 
-/** The state is read only if a check needs it. Commands that only create have no `--retry`, so a retry is always allowed. */
+/**
+ * Builds the intent of a command that only creates entities. The rollout state is read only if a check needs it. Such commands
+ * have no flag for a retry, so a retry is always allowed.
+ */
 export async function intentToCreate(
   client: ApiClient,
   given: Omit<StageFlags, 'retry'>,

@@ -1,4 +1,4 @@
-/** Makes the writes of an `apply` without stages. */
+/** Performs the writes of an `apply` that has no stages. */
 import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
 import { isUncertain, remedyOfCause } from '../../../messaging/clients/api/may-be-done.js';
 import { patchBetween } from '../../../messaging/rules/model/patch.js';

@@ -20,7 +20,7 @@ interface Planned {
   readonly whole: PlanView;
   readonly manifests: Manifests;
   readonly held: readonly Entity[];
-  /** The model on which `whole` builds. */
+  /** The model from which `whole` was planned. */
   readonly before: readonly Entity[];
   /** The rollouts that this command has aborted. */
   readonly aborted: readonly UnfinishedRollout[];
@@ -34,7 +34,7 @@ export async function besideRollouts(context: CommandContext, state: RolloutStat
   const replaced = state.isOverride ? undefined : await replacedBy(state, planned, standings);
   const staying = standings.filter((each) => each !== replaced);
   const undone = aborted.map((each) => standingOf(each, wanted));
-  // One rollout replaces one other, so the command runs again for each further one.
+  // A rollout can replace only one other rollout, so the write is planned again for each further replacement.
   const next = staying.filter((each) => replaced !== undefined && isReplaceable(each) && each.contradicted.length > 0);
   const plan = withoutDelivered(
     whole.plan,
@@ -92,8 +92,9 @@ function leftAlone(standing: Standing): Standing {
 }
 
 /**
- * Rule 7: other values replace a rollout that does not move. So does a change that could not run beside it, unless the rollout
- * waits for an approval, which the replacement would skip.
+ * Returns the stalled rollout that this `apply` replaces (rule 7). A stalled rollout is replaced if the files give its entities
+ * other values. It is also replaced if it overlaps with the rest of the change, unless it is paused for an approval, which the
+ * replacement would skip.
  */
 async function replacedBy({ client }: RolloutState, { whole, before }: Planned, standings: readonly Standing[]) {
   const stalled = standings.filter(isReplaceable);

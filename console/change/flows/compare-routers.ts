@@ -24,19 +24,19 @@ interface JudgedRouter {
 }
 
 export interface RouterComparison {
-  /** The number of routers that the files concern, and of those that run them and are not unhealthy. */
+  /** `count` is the number of routers that the files concern. `current` counts those that run the files and are not unhealthy. */
   readonly count: number;
   readonly current: number;
   /** The routers that lack a config, or are unhealthy. */
   readonly differing: readonly JudgedRouter[];
-  /** The routers of which no report proves anything against the files, but not everything for them. */
+  /** The routers for which the state of at least one config is unknown, and no config is known to differ. */
   readonly unknown: readonly JudgedRouter[];
   /** The offline routers that count as current by their last report. */
   readonly offline: readonly Omit<JudgedRouter, 'configs'>[];
 }
 
 interface Compared {
-  /** The model, at its position, and as the files would make it. */
+  /** `held` is the model at `position`. `after` is the model as the files would make it. */
   readonly held: readonly Entity[];
   readonly position: Position;
   readonly after: readonly Entity[];
@@ -65,7 +65,7 @@ export function compareRouters({ held, position, after, described, rows }: Compa
       const { state, lacks, unhealthy } = row;
       return isCurrent(row) && !unhealthy ? [] : { ...common, state, lacks, unhealthy, reason: shortfallText(row) };
     });
-    // A router without configs counts only while it runs one that was removed.
+    // A router without configs is counted only while it still runs a config that was removed.
     if (configs.size === 0 && shortfalls.length === 0) return [];
     return { id, configs: shortfalls, reportedMsAgo: own[0]?.reportedMsAgo };
   });
@@ -88,7 +88,7 @@ export function compareRouters({ held, position, after, described, rows }: Compa
 
 export const areAllCurrent = ({ count, current }: RouterComparison): boolean => count > 0 && current === count;
 
-/** More routers with the same cause share one line. JSON has all of them. */
+/** If more routers than this have the same cause, they share one line. The JSON output lists all of them. */
 const listedMax = 5;
 
 type Named = Omit<JudgedRouter, 'configs'>;

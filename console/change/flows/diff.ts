@@ -108,7 +108,10 @@ function undescribed(held: readonly Entity[], { entities }: Manifests): readonly
   return held.filter((entity) => !ids.has(entityKey(entity)) && !names.has(nameKey(entity)));
 }
 
-/** A lost entity may have been created again with another id. Its name must not keep a copy from being compared. */
+/**
+ * Removes from the model each `absent` entity whose name the files also use. A lost entity may have been created again with
+ * another id, and the conflict of names would prevent the comparison.
+ */
 function withoutNamesakes(held: WholeModel, absent: readonly Entity[], { entities }: Manifests): WholeModel {
   const names = new Set(entities.map(nameKey));
   const namesakes = new Set(absent.filter((entity) => names.has(nameKey(entity))));

@@ -69,7 +69,8 @@ export function runUpdates(
     const staging = stagingOfEdits(given, updates, state.policy);
     if (!hasAborted) await wanted.precheck?.();
     const needsSteps = staging !== null || (state.isOverride && state.unfinished.length > 0);
-    // Of several updates, one may name an entity that an earlier one renames, so each is resolved in its turn if possible.
+    // An update may name an entity that an earlier update renames. If possible, each is therefore resolved just before its
+    // write.
     const edits = needsSteps || updates.length === 1 ? await Promise.all(updates.map(wanted.resolve)) : [];
     const identity = { input: inputOfEdits(edits), mayContinue: staging !== null };
     const earlier = staging && (await completedUnder(client, state.leader, given.requestId));
@@ -115,7 +116,10 @@ export function runUpdates(
   });
 }
 
-/** Undefined if the command may be a repetition under its request id, which only the single writes can tell. */
+/**
+ * Converts the edits into steps. Returns undefined if a version mismatch may come from an earlier run with the same request id,
+ * because only the individual writes can detect such a retry.
+ */
 function changeOf(
   { out, signal }: CommandContext,
   client: ApiClient,
@@ -127,7 +131,7 @@ function changeOf(
   return staging?.isImplied && requestId !== undefined ? reading.catch(ignoring('version-mismatch')) : reading;
 }
 
-/** @param inLines keeps the JSON that an update of several routers has without stages: one line for each entity */
+/** @param inLines whether to print one JSON line for each entity, as an update of several routers without stages does */
 function rolloutReport(
   { out }: CommandContext,
   client: ApiClient,

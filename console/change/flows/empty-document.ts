@@ -1,4 +1,4 @@
-/** Decides whether a `--set` value of only comments clears a key of a config's data, or is stored as text. */
+/** Decides whether a `--set` value that contains only comments clears a key of a config's data, or is stored as text. */
 
 /** The stored data of a config, and the schema of its type. */
 export interface DataShape {
@@ -12,8 +12,9 @@ const valueAt = (root: unknown, path: readonly string[]): unknown =>
   path.reduce((held, key) => Object(held)[key], root);
 
 /**
- * A list or a map is cleared. If the key holds nothing, as when the command is repeated, the schema decides, and without
- * a type the marker of a YAML document.
+ * Whether the value clears the key at `path`. A key that holds a list or a map is cleared. If the key has no value, as when the
+ * command is repeated, it is cleared unless the schema allows a string. If the schema gives no type, the key is cleared only if
+ * the value contains the YAML document marker `---`.
  */
 export function clearsAt(path: readonly string[], { data, schema }: DataShape, value: string): boolean {
   const held = valueAt(data, path);
@@ -27,7 +28,7 @@ export function clearsAt(path: readonly string[], { data, schema }: DataShape, v
   return types.length > 0 ? !types.includes('string') : data !== undefined && /^---(?!\S)/m.test(value);
 }
 
-/** A schema, with those that it refers to or combines. */
+/** Returns the schema and all subschemas that it reaches through `$ref`, `anyOf`, `oneOf` and `allOf`. */
 function branchesOf(schema: unknown, root: unknown): readonly Schema[] {
   const found = new Set([schema]);
   for (const each of found) {

@@ -81,8 +81,8 @@ const emptyRemedy =
   'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
 
 /**
- * Fetches the files that the described configs have now, as far as they differ from the given ones. Returns who needs plain data,
- * unless no file is stored or given.
+ * Fetches the stored files of the described configs, except for the blocks that the given files already contain. Returns the
+ * readers that need plain data, or undefined if none of these configs refers to a stored file.
  */
 export async function prepareFiles(
   client: ApiClient,
@@ -100,7 +100,10 @@ export async function prepareFiles(
   return readPlainReaders(client, held.status);
 }
 
-/** Selectors decide who gets a config, so only a first plan shows which configs must be plain. */
+/**
+ * Plans a second time if some configs must be stored as plain data. Selectors decide which routers get a config, so those
+ * configs are known only after the first plan.
+ */
 function planForReaders(
   plan: (options: Pick<PlanOptions, 'plainReadersOf'>) => ApplyPlan,
   readers: PlainReaders | undefined,
@@ -113,7 +116,10 @@ function planForReaders(
   return configs.length === 0 ? first : plan({ plainReadersOf: (name) => byName.get(name) });
 }
 
-/** The type of delivered rules is Quorate's own, so files need not define it. It is never pruned. */
+/**
+ * Adds the config type of delivered rules if it is needed and missing. The type is built in, so the files need not define it,
+ * and it is never pruned.
+ */
 function withRulesType(given: readonly Manifest[], held: readonly Entity[]): readonly Manifest[] {
   const config = given.find(isRulesConfig);
   const isKnown = [given, held].some((all) => all.some((each) => nameKey(each) === nameKey(rulesConfigType)));
@@ -159,7 +165,10 @@ export async function planFiles(
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
 }
 
-/** A model that has every assignment of the files equals them, also if it has not stored their selectors. */
+/**
+ * For `diff`: drops the steps if they only store selectors. The routers already have the selected configs, so the model counts
+ * as equal to the files.
+ */
 function asComparison(plan: ApplyPlan): ApplyPlan {
   const { steps, unchanged, notes } = plan;
   if (steps.length === 0 || !steps.every((step) => step.type === 'updated' && onlyStoresSelector(step))) return plan;

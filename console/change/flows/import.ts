@@ -88,7 +88,7 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
     await warnOfRollout(context, client, leader, source);
     const count = sumOf(plan.create);
     const routers = Array.from(entitiesByKind(source).get('router') ?? [], creationOf);
-    // Of the other entities, only those with a private key or with rules concern a check.
+    // Besides routers, the checks need only the entities that contain a private key or delivered rules.
     const holders = phasesOf(plan).flatMap((phase) => [
       ...Iterator.from(phase).filter((each) => each.kind !== 'router' && (holdsKey(each) || isRulesConfig(each))),
     ]);
@@ -126,7 +126,10 @@ export async function importFiles(context: CommandContext, given: ImportOptions)
   });
 }
 
-/** An import overwrites nothing, so a rollout is no reason to refuse it. */
+/**
+ * Warns if an unfinished rollout is changing entities of the file. This is no reason to refuse, because an import overwrites
+ * nothing.
+ */
 async function warnOfRollout(
   context: CommandContext,
   client: ApiClient,
@@ -317,7 +320,7 @@ function planLines(out: Output, source: Source, plan: ImportPlan): readonly stri
   ];
 }
 
-/** Names what an import leaves as it is, with the commands that change it. */
+/** Describes the differences that an import leaves in the model, and suggests the commands that resolve them. */
 function keptLines(context: CommandContext, { files }: ImportOptions, source: Source, plan: ImportPlan): string[] {
   const file = files.length === 1 ? shellWord(files.join()) : 'FILE';
   const notes: string[] = [];

@@ -28,7 +28,10 @@ import { ValueFiles } from '../input/apply/value-files.js';
 import { clearsAt, type DataShape } from './empty-document.js';
 
 export interface GivenFiles extends EntityFile {
-  /** A place where entities may be missing by accident, so that nothing may be deleted for its absence. It may run git. */
+  /**
+   * Returns the first place where entities may be missing by accident, such as a broken link. `--prune` must not delete
+   * anything if there is one. Calling this may run git.
+   */
   readonly firstGap: () => Gap | undefined;
   /** Whether the files are copies of a model, such as an export or the saved models of routers. */
   readonly isCopy: boolean;
@@ -43,7 +46,7 @@ export interface FileOptions {
   /** The kind of the rows of a table that has no such column. */
   readonly kind: string | undefined;
   readonly allowEmpty?: boolean;
-  /** What to do about input without entities. */
+  /** The remedy in the error for input without entities. */
   readonly emptyRemedy?: string;
 }
 
@@ -139,9 +142,10 @@ export function parseTags(given: readonly string[]): Record<string, string | nul
 }
 
 /**
- * Parses flags such as `--set cost=5`, `--set 'roleAttributes=[a, b]'` and `--set address.host=web`. The key is a path
- * within the spec. Values of text fields are used literally, and other values are parsed as YAML. `null` removes a
- * field. So does an empty YAML document, unless a text may be meant; within a config's data, `config` decides that.
+ * Parses flags such as `--set cost=5`, `--set 'roleAttributes=[a, b]'` and `--set address.host=web`. The key is a path within
+ * the spec. Values of text fields are used literally, and other values are parsed as YAML. `null` removes a field. An empty
+ * YAML document also removes a field, unless it may be meant as text. Within a config's data, the stored data and the schema in
+ * `config` decide which is meant.
  */
 export function parseSets(given: readonly string[], config: DataShape = {}): Record<string, unknown> {
   const spec: Record<string, unknown> = {};
@@ -161,7 +165,10 @@ export function parseSets(given: readonly string[], config: DataShape = {}): Rec
   return spec;
 }
 
-/** The unquoted texts in valid `--set` flags for a config's data that resemble a boolean or a number. */
+/**
+ * Finds the unquoted strings that resemble a boolean or a number in the `--set` flags for a config's data. The flags must be
+ * valid.
+ */
 export function unquotedInSets(given: readonly string[]): readonly UnquotedText[] {
   return given.flatMap((each) => {
     const [key, text] = keyAndValue(each, '--set');

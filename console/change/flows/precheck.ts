@@ -95,7 +95,7 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
   });
 }
 
-/** Undefined if the type cannot be read. The write that follows then reports the cause. */
+/** Reads the type of a config. Returns undefined if that fails, because the write that follows reports the cause. */
 export async function configTypeOf(client: ApiClient, { type: id }: Draft['spec']) {
   if (typeof id !== 'string') return undefined;
   return (await client.request('model.get', { kind: 'configType', id }).catch(() => null))?.entity;

@@ -118,7 +118,7 @@ export async function updateEntities(context: CommandContext, given: Input & Sta
       const { kind, ref, patch } = update;
       // An earlier run, or an earlier document, may rename the entity.
       const refs = [ref, patch.name, firstRefs.get(nameKey({ kind, name: ref }))];
-      // Values within the data can be judged only after they are merged.
+      // Individual values within the data can be validated only after they are merged with the stored data.
       const { spec } = setsWithinData(given.sets) ? patch : await settler.settle(kind, { ...documents[at] }, refs);
       updates.push({ ...update, patch: { ...patch, spec } });
     }
@@ -210,7 +210,7 @@ export async function deleteEntity(context: CommandContext, given: Named, sessio
       : [`${kind} ${name} was changed: version ${now.version} instead of ${entity.version}`];
   };
   const question = { action: 'delete', word: name, purpose: `delete this ${kind}${inTarget(context)}`, recheck };
-  /** No rollout is aborted for a deletion that would be refused afterwards. */
+  /** Whether the leader would accept the deletion. A rollout must not be aborted for a deletion that is then refused. */
   const wouldPass = async (): Promise<boolean> => {
     const { entities } = await readModel({ client, kinds: [], signal });
     const used = entities.flatMap((each) => referencesOf(each.kind, each.spec).map(entityKey));
@@ -252,7 +252,7 @@ async function editOf(
   if (isWithinData && patch.spec !== undefined) {
     await loadAllFiles(client, entity);
     const { data } = withEditableFiles(entity.spec);
-    // Only the meaning of a value with several lines can depend on the schema.
+    // The schema is needed only to interpret a multi-line value.
     const needsSchema = sets.some((each) => each.includes('\n'));
     const type = needsSchema ? await configTypeOf(client, { ...entity.spec, ...patch.spec }) : undefined;
     const spec = {

@@ -56,7 +56,7 @@ export interface ApplyOptions {
   readonly overwrite: boolean;
   /** The routers that have a valid key or token in the register. */
   readonly enrolled?: ReadonlySet<string>;
-  /** The readers for which the config of this name is stored as plain data; undefined if it need not be. */
+  /** Returns the readers that need the named config as plain data; undefined if the config may contain references. */
   readonly plainReadersOf?: (config: string) => readonly Entity[] | undefined;
 }
 
@@ -70,7 +70,10 @@ export function planApply(
   return new ApplyPlanning(held, rules, options).plan(manifests);
 }
 
-/** Whether an entity is one of these config types, or a config of one. Without a list, every entity is. */
+/**
+ * Whether `--only` selects the entity: it is one of the listed config types, or a config of such a type. True if there is no
+ * list.
+ */
 export function isAmong(
   only: ApplyOptions['only'],
   { kind, name, spec }: Pick<Entity, 'kind' | 'name' | 'spec'>,
@@ -123,7 +126,7 @@ class ApplyPlanning {
     };
   }
 
-  /** A window is written first, so that it holds for the data of the same files. */
+  /** Writes a router's changed window first, so that the window already applies to the data in the same files. */
   #withWindow({ manifest, held }: Match): Match {
     const window = manifest.spec['window'] ?? null;
     if (held?.kind !== 'router' || this.#options.only || isDeepStrictEqual(window, held.spec['window'] ?? null))
@@ -163,7 +166,7 @@ class ApplyPlanning {
     }
   }
 
-  /** For `only`: gives the routers of the model their references to configs of those types, and changes nothing else. */
+  /** For `--only`: updates the references of existing routers to configs of the listed types, and changes nothing else. */
   #writeReferences(routers: readonly Match[]): void {
     const isOwn = (id: string): boolean =>
       [this.#trial.get('config', id) ?? []].flat().some((each) => isAmong(this.#options.only, each));
@@ -177,7 +180,7 @@ class ApplyPlanning {
         const wanted = configIdsOf({ spec: this.#specOf(manifest, manifest.tags) });
         const changedConfigs = changedConfigsBetween(held, { spec: { configs: wanted } }).filter(isOwn);
         const isValid = (id: string): boolean => others.has(id) || this.#trial.get('config', id) !== undefined;
-        // A reference that names nothing may be a slip in the name of the config that the router would lose.
+        // An unknown reference may be a misspelling of the config that the router would lose, so it is included and validated.
         const slips = changedConfigs.some((id) => !wanted.includes(id)) ? wanted.filter((id) => !isValid(id)) : [];
         if (!Array.isArray(manifest.spec['configs'] ?? [])) this.#rules.checkNew(manifest);
         if (changedConfigs.length === 0) continue;
@@ -438,7 +441,7 @@ class ApplyPlanning {
   #prune(): void {
     for (const entity of this.#pruned.values()) {
       const { version } = this.#current(entity);
-      // A run with all types may delete the user too.
+      // With `--only`, an entity that is still referenced is kept. A run without `--only` may delete the referring entity too.
       const [user] = this.#options.only ? this.#trial.referrers(entity.kind, entity.id, 1) : [];
       if (user !== undefined) {
         this.#notes.push(`the ${entity.kind} ${entity.name} stays as long as the ${user.kind} ${user.id} refers to it`);
@@ -496,7 +499,10 @@ function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
   );
 }
 
-/** The order of references has no effect, and depends on which of several rollouts wrote last. */
+/**
+ * Keeps the stored order of `configs` if only the order differs. The order has no effect, and depends on which rollout wrote
+ * last.
+ */
 function inHeldOrder(spec: Spec, held: Entity): Spec {
   const isSame = configIdsOf(held).length > 0 && changedConfigsBetween(held, { spec }).length === 0;
   return isSame ? { ...spec, configs: configIdsOf(held) } : spec;

@@ -28,16 +28,22 @@ export interface StoppedChange {
   readonly last: PastChange;
 }
 
-/** Whether these steps can be the rest of the change: its writes still stand, and nobody else has begun with the steps. */
+/**
+ * Whether these steps can resume the stopped change: its writes are still in effect, and no other change has written the
+ * entities of the steps.
+ */
 export async function mayResume(client: ApiClient, steps: readonly Step[], stopped: StoppedChange): Promise<boolean> {
   return (await isUntouchedSince(client, steps, stopped.last)) && stillStands(client, stopped.completed);
 }
 
-/** The values may be those of the change although it was undone, so ask whether a later change would hinder its undo. */
+/**
+ * Whether no later change would block the undo of this change. Comparing values is not enough, because they may match even
+ * after an undo.
+ */
 function stillStands(client: ApiClient, { requestId }: PastChange): Promise<boolean> {
   return client.request('model.plan-undo', { change: requestId }).then(
     ({ obstacles }) => obstacles.every(({ later }) => later === undefined),
-    // If the history lacks values of the change, it has no undo that could take back too much.
+    // If the history no longer has the values of the change, it cannot be undone, so no undo can revert too much.
     (error: unknown) => toQuorateError(error).code === 'not-found',
   );
 }
@@ -47,7 +53,7 @@ async function isUntouchedSince(client: ApiClient, steps: readonly Step[], last:
   if (steps.some(({ before }) => before !== null && before.updatedAt > last.at)) return false;
   const created = new Set(steps.flatMap(({ before, kind }) => (before === null ? kind : [])));
   if (created.size === 0) return true;
-  // An entity that is missing has no time, so any later deletion of its kind counts.
+  // A missing entity has no timestamp, so any later deletion of the same kind counts as a change of it.
   for await (const { requestId, counts } of historyOf(client)) {
     if (requestId === last.requestId) return true;
     if (counts.some(({ type, kind }) => type === 'deleted' && created.has(kind))) break;

@@ -10,7 +10,10 @@ export type DescribedConfigs = ReadonlyMap<
   { readonly configs: ReadonlyMap<string, string>; readonly isWhole: boolean }
 >;
 
-/** The enabled routers that are described, with all their configs, and the users of a described config. */
+/**
+ * Returns each enabled router that the files describe, with all its configs, and each that uses a described config, with that
+ * config.
+ */
 export function describedConfigs(model: readonly Entity[], isDescribed: (entity: Entity) => boolean): DescribedConfigs {
   const configs = byIdOfKind(model, 'config');
   const routers = model.filter(({ kind, spec }) => kind === 'router' && spec['disabled'] !== true);

@@ -1,4 +1,4 @@
-/** Finds the terms of a selector that miss a router by what looks like a slip. Pure. */
+/** Finds the terms of a selector that fail to match a router because of a probable typo. Pure. */
 import { attributesKey, type Labels, type Term, valuesOf } from '../../../messaging/rules/model/selector.js';
 import { cached } from '../../../messaging/util/memoize.js';
 import { nearest } from '../../formats/suggest.js';
@@ -15,14 +15,17 @@ export interface NearMiss<Router> {
   readonly isUnknown: boolean;
 }
 
-/** A text without what is easily overlooked: case, spaces and quotes. */
+/** Normalises a text by removing the differences that are easy to overlook: case, spaces and quotes. */
 const folded = (text: string): string =>
   text
     .normalize('NFKC')
     .toLowerCase()
     .replaceAll(/[\s\p{Cf}\p{Quotation_Mark}`]/gu, '');
 
-/** Names that differ in their digits, such as ipv4 and ipv6, or that are very short, are different on purpose. */
+/**
+ * Returns the name that resembles `name`. Names that are very short, or that differ only in digits (ipv4, ipv6), are not taken
+ * for typos.
+ */
 function resembling(name: string, names: readonly string[]): string | undefined {
   const letters = (text: string): string => folded(text).replaceAll(/\d/g, '');
   const same = names.find((each) => folded(each) === folded(name).replace(/^tags\./, ''));

@@ -12,7 +12,7 @@ const namedMax = 20;
 
 export const onlyInModelOf = ({ kind, id, name, createdAt }: Entity): OnlyInModel => ({ kind, id, name, createdAt });
 
-/** Names the oldest entities first, because a lost deletion concerns one that is older than the copy. */
+/** Lists the oldest entities first, because an entity whose deletion was lost must be older than the copy. */
 export function onlyInModelNote(entities: readonly OnlyInModel[], deleteCommand: string): string {
   const oldest = entities.toSorted((one, other) => one.createdAt - other.createdAt).slice(0, namedMax);
   const names = someNames(

@@ -21,7 +21,7 @@ export async function readPlainReaders(client: ApiClient, { gates }: Pick<NodeSt
   return { isEnabled, routers: new Set(routers.flatMap(({ id, plainOnly }) => (plainOnly ? id : []))) };
 }
 
-/** The entities among which the readers of a config are, for a command that does not read the whole model. */
+/** Reads the routers and services that may need plain data, for a command that does not read the whole model. */
 export async function possibleReaders(client: ApiClient, { routers }: PlainReaders): Promise<readonly Entity[]> {
   return [...(routers.size > 0 ? await allOfKind(client, 'router') : []), ...(await allOfKind(client, 'service'))];
 }
@@ -38,8 +38,8 @@ export function readersByConfig(
 }
 
 /**
- * The data as those readers can use it, with a warning if that loses anything.
- * @param readers none if the controllers are the cause
+ * Converts the data to plain data for these readers, with a warning if the conversion loses anything.
+ * @param readers empty if plain data is needed because the controllers have not enabled stored files
  * @throws QuorateError `unsupported-version`
  */
 export function forPlainReaders(config: string, data: unknown, readers: readonly Entity[]) {

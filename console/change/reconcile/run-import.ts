@@ -75,7 +75,7 @@ async function importOne(client: ApiClient, wanted: Wanted, options: RequestOpti
     return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
   } catch (error) {
     const { code } = toQuorateError(error);
-    // Only `model.import` takes the values that an earlier release has stored, and that are refused as new ones.
+    // An earlier release may have stored values that `model.create` now refuses. Only `model.import` accepts them.
     if (code === 'invalid-entity' && kind === 'config' && wanted.wasStored === true) {
       const stored = { kind, id, name, tags, spec, version: 1, createdAt: Date.now(), updatedAt: Date.now() };
       return importOne(client, { ...wanted, entity: stored }, options);

@@ -23,8 +23,8 @@ import {
  * - `kept`: the router has the config.
  * - `gained`: the router is new, or has not matched before.
  * - `inherited`: the router had another config of the type, and may be giving it up.
- * - `withheld`: it would not. The router belongs to an unrelated set, or has matched all along without getting the
- *   config, so it is probably applied from another folder.
+ * - `withheld`: the selector does not give the config. The router belongs to an unrelated set, or has matched all along without
+ *   getting the config, so it is probably applied from another folder.
  */
 type Claim = 'stated' | 'kept' | 'gained' | 'inherited' | 'withheld';
 
@@ -37,7 +37,7 @@ function claimOf(selection: Selection, { held, set }: DescribedRouter, fleet: Fl
   return hasTypeOf(held, config, fleet) ? 'inherited' : 'withheld';
 }
 
-/** Of the selections of one type, those that get their way. More than one is a conflict. */
+/** Returns the selections of one config type that have the strongest claim to the router. More than one is a conflict. */
 function winners(selections: readonly Selection[], router: DescribedRouter, fleet: Fleet): readonly Selection[] {
   const claims = Object.groupBy(selections, (each) => claimOf(each, router, fleet));
   const { stated, kept = [], gained = [], inherited = [] } = claims;

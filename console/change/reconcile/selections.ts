@@ -41,14 +41,17 @@ export interface RouterSelector {
 export interface Selection {
   readonly config: Entity;
   readonly manifest: Manifest | undefined;
-  /** The selector after the run, and before it. */
+  /** `selector` is the selector after the run, and `stored` is the selector before it. */
   readonly selector: RouterSelector | undefined;
   readonly stored: RouterSelector | undefined;
-  /** Whether the files add, change or remove the selector. An export only records it. */
+  /**
+   * Whether the files add, change or remove the selector. A selector that is only recorded in the tags of an export is no
+   * change.
+   */
   readonly isChanged: boolean;
-  /** Whether the files ask for the selector, so that it applies to all their routers. */
+  /** Whether the files state the selector explicitly, so that it applies to all routers in the files. */
   readonly isStated: boolean;
-  /** Whether the routers of a set are within the reach of the stored selector. */
+  /** Whether the stored selector applies to the routers of this set. */
   readonly reaches: (set: string | undefined) => boolean;
 }
 
@@ -79,7 +82,7 @@ const sortedTerms = (selector: RouterSelector | undefined): string | undefined =
     .sort()
     .join();
 
-/** By set: the sets whose routers have one of its configs with a selector. Other sets belong to other people. */
+/** Maps each set to the sets whose routers already use one of its configs with a selector. All other sets count as unrelated. */
 function setsThatUseSelectors({ heldConfigs, routers, otherRouters }: Fleet): ReadonlyMap<string, ReadonlySet<string>> {
   const users = new Map<string, Set<string>>();
   for (const router of [...routers.flatMap(({ held }) => held ?? []), ...otherRouters])

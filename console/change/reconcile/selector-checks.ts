@@ -1,4 +1,7 @@
-/** Refuses the selectors of `apply` that look like an accident. The same thing that is already in the model passes. Pure. */
+/**
+ * Refuses the selectors of `apply` that look like a mistake. A mistake that is already in the model causes only a warning.
+ * Pure.
+ */
 import { attributesKey, type Labels } from '../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -57,7 +60,7 @@ export function checkSelectors(selections: readonly Selection[], fleet: Fleet): 
   });
 }
 
-/** Whether the model has the assignments of a selector that it has not stored, as after an `apply` of 0.12.0. */
+/** Whether the routers' configs already match a selector that is not stored, as after an `apply` of release 0.12.0. */
 function isInEffect({ config, selector, reaches }: Selection, fleet: Fleet): boolean {
   if (selector === undefined) return false;
   const routers =
@@ -97,7 +100,10 @@ function nearMissText({ config, manifest, selector, isChanged }: Selection, miss
   };
 }
 
-/** A selector acts only on the routers of the files, so it may miss routers that it was meant for. */
+/**
+ * Checks that a selector has its intended effect. It acts only on the routers in the files, so it may miss routers that it was
+ * meant for.
+ */
 function checkEffect(selection: Selection, previous: RouterSelector | undefined, fleet: Fleet): readonly string[] {
   const { config, manifest, selector, isStated, reaches } = selection;
   if (manifest === undefined || !isStated) return [];

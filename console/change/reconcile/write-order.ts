@@ -31,7 +31,7 @@ export function inWritingOrder(matched: readonly Match[]): readonly Match[] {
     matched.flatMap((each) => (each.held === undefined ? [] : [[nameKey(each.held), each] as const])),
   );
   const isNew = ({ held }: Match): number => Number(held === undefined);
-  // A site must not try data under the rule that the same files replace.
+  // Rules are written before other configs, so that a site does not try new data under a rule that the same files replace.
   const isData = ({ manifest }: Match): number => Number(typeOfConfig(manifest) !== rulesType);
   const seen = new Set<Match>();
   return matched

@@ -4,8 +4,9 @@ import { hasBaseline } from '../../../messaging/wire/feature-gates.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 
 /**
- * The refusal that every write gets until the baseline of gates is raised, for a dry run or before a confirmation. Only
- * the leader can name the member or operation in the way, so this sends a read that it refuses for the same reason.
+ * Returns the error that every write gets until the baseline of feature gates is raised, so that a dry run or a confirmation
+ * can show it early. Only the leader knows which member or operation blocks the gates, so this sends a read that the leader
+ * refuses with the same error.
  */
 export async function baselineRefusal(client: ApiClient, { gates }: NodeStatus): Promise<QuorateError | undefined> {
   if (hasBaseline(gates)) return undefined;

@@ -1,4 +1,7 @@
-/** The checks of every write. Each returns warnings as text, and refusals as errors, of which the first in this list counts. */
+/**
+ * The checks of every write. Each returns warnings as strings and refusals as errors. Only the first refusal, in the order of
+ * `writeChecks`, is reported.
+ */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { referencesOf } from '../../../messaging/contents/references.js';
@@ -35,7 +38,10 @@ import { formatRefusals, hasNewFormat } from './schema-formats.js';
 import { hasWindow, windowFindings } from './window-checks.js';
 
 interface Check {
-  /** Whether creating this entity can give a finding. If no check says so, `create` and `import` read nothing for the checks. */
+  /**
+   * Whether the check applies to the creation of this entity. If no check does, `create` and `import` skip the reads for the
+   * checks.
+   */
   concernsNew(write: IntendedWrite): boolean;
   run(facts: Facts): Findings | Promise<Findings>;
 }
@@ -90,7 +96,7 @@ function replacement({ intent: { files }, change, delivery: { staged } }: Facts)
   return files?.replaced && change.replacement && staged ? replacementWarnings(files.replaced, staged.planned) : [];
 }
 
-/** Refuses files that give other values than a rollout does, also if they match the model until that ends. */
+/** Refuses files that contradict an unfinished rollout, even if they match the model until the rollout completes. */
 function pendingRollout({ state, intent: { files }, change }: Facts): Findings {
   return (files?.standings ?? []).flatMap(({ unfinished, contradicted: [key] }) => {
     const stays = state.unfinished.includes(unfinished) && unfinished.rollout.id !== change.replacement?.replaces;
@@ -98,7 +104,7 @@ function pendingRollout({ state, intent: { files }, change }: Facts): Findings {
   });
 }
 
-/** Refuses large data before the first write, because the leader would refuse it halfway. */
+/** Refuses oversized data before the first write. The leader would refuse it only after part of the change was written. */
 function largeData({ change, delivery: { staged }, author }: Facts): Findings {
   const configOf = (id: string) => change.before.find((each) => each.kind === 'config' && each.id === id);
   return [
@@ -106,7 +112,10 @@ function largeData({ change, delivery: { staged }, author }: Facts): Findings {
   ].flat();
 }
 
-/** Refuses a reference for a reader that cannot fetch it before the first write, because the leader would refuse it halfway. */
+/**
+ * Refuses to give a stored file to a reader that cannot fetch it. The leader would refuse only after part of the change was
+ * written.
+ */
 async function plainReaders({ state: { client, leader }, change: { steps, before, after } }: Facts): Promise<Findings> {
   if (steps.length === 0 || !after.some((entity) => referencesOf(entity).length > 0)) return [];
   const { routers } = await readPlainReaders(client, leader);
@@ -136,8 +145,9 @@ async function adminAccess({ state: { client }, intent, author }: Facts): Promis
 }
 
 /**
- * Deleting a router revokes no key, so the old machine would receive the data of a new router with its id. The cluster has no
- * register of static keys, so with such a key, every deleted router may have one. An undo is the way back, and only warns.
+ * Refuses to delete an enrolled router. A deletion revokes no key, so the old machine would receive the data of a new router
+ * with the same id. With static keys there is no register to consult, so every deletion causes a warning instead. An undo also
+ * only warns, so that it is never blocked.
  */
 async function validKeys({ state: { client }, intent, author }: Facts): Promise<Findings> {
   const deleted = intent.writes.filter(({ type, kind }) => type === 'deleted' && kind === 'router').map(({ id }) => id);
@@ -179,7 +189,7 @@ async function unquotedText({ state: { client }, intent: { writes } }: Facts): P
   return warnings;
 }
 
-/** The policy does not limit tags, so a change of them can make most routers canaries. */
+/** Warns if a change of tags puts most routers into the policy's first stage. The policy itself does not limit changes of tags. */
 function firstStage({ state: { policy }, change: { before, after } }: Facts): Findings {
   const [size] = (policy && parseStages(policy.stages)) ?? [];
   if (size?.type !== 'selector') return [];
@@ -220,7 +230,10 @@ async function privateKeys(facts: Facts): Promise<Findings> {
   return privateKeyFindings(await versionsOf(facts, suspects), isUndo || isCopy);
 }
 
-/** An undo and a copy bring back what was stored, so they only warn. */
+/**
+ * Refuses invalid delivered rules. An undo or a copy of a model only restores rules that were stored before, so it gets a
+ * warning instead.
+ */
 async function deliveredRules(facts: Facts): Promise<Findings> {
   const { writes, isUndo, isCopy } = facts.intent;
   const written = (await versionsOf(facts, writes.filter(mayWriteRules)))

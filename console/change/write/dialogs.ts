@@ -1,4 +1,4 @@
-/** Gives the console's dialogs the plan that the command line has, and starts its rollouts. */
+/** Plans writes for the console's dialogs in the same way as for the command line, and starts their rollouts. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { checkVersion } from '../../../messaging/rules/model/rules.js';
@@ -90,7 +90,7 @@ export async function checkWrite(
 const forbiddenBy = (refusal: QuorateError): string =>
   `${refusal.message}${refusal.details?.['allowedInMs'] === undefined ? '' : '. Try again after that time'}`;
 
-/** The edited document with its booleans, which the dialog must take before the write can be checked. */
+/** The edited document with its unquoted booleans converted. The dialog must adopt it before the write can be checked. */
 export interface SettledEdit {
   readonly settled: EntityDocument;
 }
@@ -143,7 +143,7 @@ export type CheckedUndo = ApiResult<'model.plan-undo'> &
     readonly hasStages?: boolean;
   };
 
-/** The dialogs show an earlier failure, so their confirmation is an operator's retry. */
+/** The dialogs show any earlier failure of the change, so the operator's confirmation counts as a request to retry. */
 const retry = true;
 
 /** Adds the warnings about an undo. The leader has already said whether its policy allows one without stages. */

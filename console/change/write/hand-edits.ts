@@ -1,4 +1,4 @@
-/** Names the edits by hand that a change will replace. Pure. */
+/** Warns about the manual edits on routers that a change will overwrite. Pure. */
 import { driftText, reportOf } from '../../../messaging/rules/rollout/programs.js';
 import { touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
 import { plural } from '../../../messaging/util/words.js';

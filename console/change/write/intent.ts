@@ -1,4 +1,4 @@
-/** What a command or a dialog wants to write, and who wants it. */
+/** Describes the writes that a command or a dialog intends, and their author. */
 
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { multiplexerOf } from '../../../messaging/nats/requests/multiplexer.js';
@@ -32,7 +32,7 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly mayContinue?: boolean | undefined;
   /** The command's stages, if the write is made without them. They still guard the enabling of routers. */
   readonly unusedStaging?: DeliveryOptions['staging'];
-  /** Set if the writes only bring back what was stored. */
+  /** Set if the writes only restore values that were stored before. */
   readonly isUndo?: boolean;
   /** Keys of further entities that the write needs. An override aborts a rollout that has locked one of them. */
   readonly claims?: readonly string[];
@@ -40,18 +40,21 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly files?: {
     readonly held: readonly Entity[];
     readonly unchanged: readonly Entity[];
-    /** How the files relate to each unfinished rollout. The writes lack what those deliver, except for the one that is replaced. */
+    /**
+     * The comparison of the files with each unfinished rollout. The writes omit the changes that a rollout delivers, unless it
+     * is replaced.
+     */
     readonly standings: readonly Standing[];
     readonly replaced?: UnfinishedRollout | undefined;
     /** Set if the files replace further rollouts. The write is then planned again for those. */
     readonly isPartial?: boolean | undefined;
   };
-  /** The configs that the files describe. A run without changes judges them, and any other run names their faults. */
+  /** The configs that the files describe. Their faults fail a run without changes, and cause warnings in any other run. */
   readonly described?: DescribedConfigs;
 }
 
 export interface Author extends Pick<DeliveryOptions, 'args'> {
-  /** Asks NATS, so it is called only if the answer matters. */
+  /** Returns the author's access level. This needs a request to NATS, so call it only if the answer matters. */
   access(): Promise<FoundAccess>;
   readonly hasStaticKey: boolean;
   /** The `max_payload` of the NATS server. */
@@ -70,7 +73,7 @@ export function writeOfStep({ type, kind, entity, before }: Step): PendingWrite 
   return { type, kind, id: entity.id, patch: before ? patchBetween(before, entity) : entity };
 }
 
-/** What the checks of a write are given. */
+/** The input of the checks of a write. */
 export interface Facts {
   readonly state: RolloutState;
   readonly intent: Intent;

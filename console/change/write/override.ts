@@ -1,6 +1,6 @@
 /**
- * A command with `--i-understand` aborts a rollout whose entities it gives other values. Writing past the rollout would not last, because
- * a later stage or the undo would overwrite the change.
+ * A command with `--i-understand` aborts a rollout if it gives the rollout's entities other values. If the rollout continued, a
+ * later stage or its undo would overwrite the command's change.
  */
 
 import { newRequestId } from '../../../messaging/wire/identifiers.js';

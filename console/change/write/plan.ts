@@ -13,7 +13,7 @@ import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
 
 export interface WritePlan extends Delivery {
-  /** The rollouts that deliver all that the command asks for. It only continues or follows them. */
+  /** The unfinished rollouts that already deliver the whole change. The command then only continues or follows them. */
   readonly continues?: readonly UnfinishedRollout[];
   /** The rollouts that must be aborted first. That changes the model, so the write is then planned again. */
   readonly aborts?: readonly UnfinishedRollout[] | undefined;
@@ -21,10 +21,13 @@ export interface WritePlan extends Delivery {
   readonly blockedBy?: QuorateError;
 }
 
-/** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
+/**
+ * Plans a write. A refusal is returned in the plan instead of thrown, together with the warnings that explain it.
+ * @throws QuorateError if a request fails
+ */
 export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const own = ownRollout(state, intent);
-  // Other changes may have been made since, which the same files now take back.
+  // Matching input is not enough to continue the rollout: the same files may also have to revert changes that were made since.
   const standing = intent.files?.standings.find(({ unfinished }) => unfinished === own);
   const isCompared = standing !== undefined && standing.delivered.size > 0 && standing.contradicted.length === 0;
   const continues = own && !isCompared ? [own] : deliveringAll(intent);
@@ -39,7 +42,7 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
   return atOnce.refusal ? plan : { ...plan, refusal: namingNoStages(plan.refusal) };
 }
 
-/** A dry run does not fail for a rollout that is in its way, because that may have ended when the change is made. */
+/** Plans a dry run. A conflicting rollout does not fail it, because the rollout may have ended by the time the change is made. */
 export async function planDryRun(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const { refusal, ...plan } = await planWrite(state, intent, author);
   if (refusal === undefined || plan.continues) return plan;
@@ -49,7 +52,7 @@ export async function planDryRun(state: RolloutState, intent: Intent, author: Au
   return alone.refusal ? alone : { ...alone, blockedBy: refusal };
 }
 
-/** The rollouts to which files leave something, if nothing else is left. */
+/** The rollouts that deliver parts of the files, if together they leave nothing for the command to write. Otherwise empty. */
 function deliveringAll({ files, writes }: Intent): readonly UnfinishedRollout[] {
   if (
     !files ||

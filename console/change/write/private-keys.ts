@@ -1,4 +1,4 @@
-/** Refuses to store a private key, because every key that can read the model would read it. Pure. */
+/** Refuses to store a private key, because everyone who can read the model could read it. Pure. */
 
 import { isSetIn } from '../../../messaging/rules/model/labels.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
@@ -27,7 +27,7 @@ export const holdsKey = (content: Content): boolean => keysOf(content).size > 0;
 
 /**
  * Returns the refusal, and warnings as text.
- * @param isReturn whether the writes only bring back what was stored
+ * @param isReturn whether the writes only restore values that were stored before
  */
 export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false): readonly (string | QuorateError)[] {
   const holders = writes.map((each) => ({ ...each, keys: keysOf(each.after) })).filter(({ keys }) => keys.size > 0);

@@ -1,4 +1,4 @@
-/** The checks of a write that delivers rules. Each finds what every site would reject. */
+/** The checks of a write that delivers rules. They find errors for which the sites would reject the rules. */
 
 import { reasonOf } from '../../../messaging/files/text-file.js';
 import { reportOf } from '../../../messaging/rules/rollout/programs.js';
@@ -14,14 +14,21 @@ import { knownBlocks } from '../../contents/known.js';
 import { droppedByRules, isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 
-/** An update does not name the type of its config. */
+/**
+ * Whether the write may store delivered rules. An update does not name the type of its config, so this guesses from the keys of
+ * the data.
+ */
 export function mayWriteRules({ kind, type, patch: { spec = {} } }: IntendedWrite): boolean {
   const { data } = spec;
   if (type === 'created') return isRulesConfig({ kind, spec });
   return kind === 'config' && type === 'updated' && isJsonMap(data) && ('rules' in data || 'signature' in data);
 }
 
-/** Whose key may sign is known only to each site. @param written the entities after the write, whose files are known */
+/**
+ * Validates the rules and their signature. It cannot check that the signer is trusted, because only each site knows its
+ * signers.
+ * @param written the entities after the write, whose files are known
+ */
 export async function rulesRefusals(written: readonly Entity[]): Promise<readonly QuorateError[]> {
   const refusals: QuorateError[] = [];
   for (const { name, spec } of written.filter(isRulesConfig)) {
@@ -48,7 +55,10 @@ export async function rulesOnSites(facts: Facts): Promise<Findings> {
   return [...(await sitesWithoutSigners(facts)), ...droppedByRules(change)];
 }
 
-/** Such routers would be in the last stage, so a rollout would change all others, and then be undone. */
+/**
+ * Finds the routers that cannot run delivered rules. They would be in the last stage, so a rollout would change all other
+ * routers, and then be undone.
+ */
 async function sitesWithoutSigners({ state: { client }, intent, change, delivery }: Facts): Promise<Findings> {
   const configs = newRulesIn(change);
   const lacking = (await allRouters(client)).filter(

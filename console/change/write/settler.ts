@@ -1,4 +1,7 @@
-/** Settles the data of configs for the commands and dialogs that do not read the whole model. */
+/**
+ * Runs `settleData` on configs and converts their files to the stored form, for the commands and dialogs that do not read the
+ * whole model.
+ */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { hasReferences } from '../../../messaging/contents/references.js';
@@ -78,7 +81,7 @@ export class Settler {
     return settled.document;
   }
 
-  /** The write reports an entity that is missing. */
+  /** Reads an entity by name or id. A missing entity is no error here, because the write reports it. */
   async #read(kind: string, ref: unknown): Promise<Entity | undefined> {
     if (typeof ref !== 'string') return undefined;
     const get = (by: { name: string } | { id: string }) =>

@@ -22,7 +22,10 @@ interface Options {
 
 export const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
 
-/** If the leader has not listed the writes, only its own check of the policy applies. @throws QuorateError `check-failed` */
+/**
+ * Builds the intent of an undo. If the leader has not listed the writes, only the leader checks them against the policy.
+ * @throws QuorateError `check-failed`
+ */
 export async function undoIntent(
   state: RolloutState,
   target: UndoTarget,
@@ -30,7 +33,7 @@ export async function undoIntent(
   { flags: given, signal, mayContinue }: Options,
 ): Promise<Intent> {
   const { client, policy, unfinished } = state;
-  // The way back must be quick, so only a policy or a flag gives it stages.
+  // An undo must be quick, so it has no default stages. Only a policy or a flag gives it stages.
   const flags = { ...given, defaultStages: null };
   const input = hash('sha256', `undo ${target.change} ${target.only === true}`).slice(0, 32);
   // The leader also knows of conflicts that are not among the listed steps.
@@ -46,7 +49,7 @@ export async function undoIntent(
     return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, policy) : null };
   const pageFrom = (writesFrom: number) =>
     client.request('model.plan-undo', { ...target, writes: true, writesFrom }, { requestId: flags.requestId, signal });
-  // Only stages need the writes of a large undo.
+  // The writes of a large undo are read only if it may get stages.
   const mayStage = flags.stages != null || (plan.exceedsPolicy === true && policy !== null);
   const writes = plan.writeCount !== undefined && mayStage ? await readWrites(plan.writeCount, pageFrom) : plan.writes;
   const staging = stagingOf(flags, writes?.some(({ kind }) => kind === 'config' || kind === 'router') ? policy : null);

@@ -1,4 +1,4 @@
-/** Uploads what the cluster lacks of the files that a command is about to write, with a progress line. */
+/** Uploads the files that a command is about to write, with a progress line. Blocks that the cluster already has are skipped. */
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { rootsOfEntities } from '../../contents/copies.js';
 import { upload } from '../../contents/upload.js';

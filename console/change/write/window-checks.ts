@@ -19,7 +19,10 @@ export async function windowFindings(facts: Facts): Promise<Findings> {
   return (await Promise.all(checks.map((check) => check(facts)))).flat();
 }
 
-/** Refuses a window before the first write, because the leader would refuse it halfway. */
+/**
+ * Refuses a window that the cluster or the router does not support. The leader would refuse only after part of the change was
+ * written.
+ */
 async function newWindows({ state: { client, leader }, intent }: Facts): Promise<Findings> {
   const ids = new Set(intent.writes.filter(hasWindow).map(({ id }) => id));
   if (ids.size === 0) return [];
@@ -30,7 +33,7 @@ async function newWindows({ state: { client, leader }, intent }: Facts): Promise
   return ignoring.length > 0 ? [ignoredWindowError(ignoring)] : [];
 }
 
-/** A program that takes a change with `--now` takes all its newest data. */
+/** Warns if `--now` also releases the data of a waiting rollout. A program always loads all of its newest data together. */
 async function hurriedRollouts({ state, intent, change, author }: Facts): Promise<Findings> {
   const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
   const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
@@ -42,7 +45,7 @@ async function hurriedRollouts({ state, intent, change, author }: Facts): Promis
   });
 }
 
-/** A router may have got its window before it turned out not to keep it. */
+/** Warns about routers that ignore their window. A window may have been set before the router was known to ignore it. */
 async function ignoredWindows({
   state: { client, leader },
   change: { before, after },
@@ -60,7 +63,9 @@ async function ignoredWindows({
     : [];
 }
 
-/** A replacement takes over the values that the files share with its rollout. They may be those of another team. */
+/**
+ * Refuses `--now` if the change replaces a waiting rollout and takes over some of its values, which may belong to another team.
+ */
 async function hurriedReplacement({ intent: { files }, change, author }: Facts): Promise<Findings> {
   const standing = files?.standings.find(({ unfinished }) => unfinished === files.replaced);
   if (!author.isNow || !standing?.unfinished.rollout.waiting) return [];

@@ -9,7 +9,7 @@ import { valueAt, valuesLike, withValues } from '../../../model-files/data-paths
 import { asTruth } from '../../../model-files/spec-values.js';
 import { isYamlBoolean, type UnquotedText } from '../../../model-files/unquoted.js';
 
-/** Up to this number of words below one `anyOf` or `if`, every combination is tried. */
+/** If one `anyOf` or `if` covers at most this many words, every combination of booleans and strings is tried. */
 const combinedMax = 8;
 
 /** @throws QuorateError with the field in its details, if the data breaks the schema */
@@ -45,7 +45,8 @@ export function readBooleans(
     isYamlBoolean(word) ? 'booleans' : 'unclear',
   );
   const refused = unclear.find((word) => !isStored(word));
-  // Another fault of the data may have hidden that the schema asks for text. The validation of the write reports it.
+  // If the data has another error, it is unknown whether the schema asks for text here. The validation of the write then
+  // reports that error.
   if (refused !== undefined && [[...booleans, ...unclear], booleans].some((each) => problemOf(each) === undefined))
     throw refusal(refused);
   return {
@@ -81,7 +82,7 @@ function allowedAsBooleans(
   return booleans;
 }
 
-/** Returns as many of the items as fit together, but never all. */
+/** Returns the largest proper subset of the items that `fits` accepts. Above `combinedMax` items, the search is greedy. */
 function largestFitting<Item>(items: readonly Item[], fits: (kept: readonly Item[]) => boolean): readonly Item[] {
   if (items.length === 1) return [];
   if (items.length > combinedMax) {

@@ -1,6 +1,6 @@
 /**
  * Recognises what an incomplete checkout or a failed generator leaves behind: pointers of Git LFS, empty files and empty
- * folders. Delivering them would take the real content from the sites. Pure.
+ * folders. Delivering them would replace the real content on the sites. Pure.
  */
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { isJsonMap } from '../../../../messaging/wire/kinds/document.js';
@@ -29,13 +29,17 @@ const pointerRemedy = 'Run `git lfs pull`. In a pipeline, turn on LFS for the ch
 export const emptyFolderRemedy =
   'If it is a submodule, run `git submodule update --init`. If it is meant to be empty, put a file .gitkeep into it.';
 
-/** For a file with entities. @throws QuorateError with the given code */
+/**
+ * Refuses an entity file that is a Git LFS pointer.
+ * @throws QuorateError with the given code
+ */
 export function refusePointer(text: string, where: string, code: 'invalid-config' | 'import-invalid'): void {
   if (isPointer(text)) throw new QuorateError(code, `${where} ${pointerProblem}`, pointerRemedy);
 }
 
 /**
- * Refuses the first suspect value that the model does not hold yet, and returns warnings for those that it holds.
+ * Refuses the first suspect value that would be new in the model. Returns warnings for the suspect values that are already
+ * stored.
  * @param stored the versions of the data that the model holds
  * @throws QuorateError `invalid-config`
  */

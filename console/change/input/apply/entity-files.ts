@@ -26,7 +26,7 @@ export type PlacedDocument = EntityDocument & {
   readonly isExported?: boolean | undefined;
   /** Set in the saved model of a router: the time of the entity's last change. */
   readonly savedChange?: number | undefined;
-  /** The suspect files among those that the data takes with tags; absent if there are none. */
+  /** The suspect files that the data includes with `!file` or `!folder`; absent if there are none. */
   readonly suspects?: readonly SuspectValue[] | undefined;
 };
 
@@ -34,13 +34,16 @@ export interface EntityFile {
   readonly documents: readonly PlacedDocument[];
   /** Warnings about the parts of the file that were not read, or that look like mistakes. */
   readonly notes: readonly string[];
-  /** Set if the file holds a whole model, so that the absence of an entity has a meaning. */
+  /** Set if the file holds a whole model, so that an entity that is not in the file did not exist in that model. */
   readonly wholeModel?: 'export' | 'snapshot';
 }
 
 const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
 
-/** Whether a path that is missing, or that stands for a link, could have given entities. */
+/**
+ * Whether a gap in the checkout at this path may hide entities: it is named like an entity file, or it exists and may be an
+ * unresolved link.
+ */
 export const mayHoldEntities = (path: string): boolean => readEndings.test(path) || existsSync(path);
 
 /**
@@ -49,7 +52,8 @@ export const mayHoldEntities = (path: string): boolean => readEndings.test(path)
  * @param onBrokenLink receives a sentence for each broken link that is not named like a file with entities. It may
  * still have led to a folder.
  * @param onBare receives each subfolder without content, such as a submodule that was not fetched
- * @param isValue whether a subfolder is delivered, so that its links are none of the fleet's
+ * @param isValue whether a config includes this subfolder with `!folder`. Such a subfolder is skipped, and its links are not
+ * followed.
  * @throws QuorateError `invalid-config` if any other entry cannot be examined, because it may hide entities
  */
 export function filesAt(
@@ -80,7 +84,7 @@ export function filesAt(
   return path !== '-' && isFolder(path) ? within(path) : [path];
 }
 
-/** Those of the files of {@link filesAt} that can be found without following a link to a folder. Never throws. */
+/** Like {@link filesAt}, but does not follow links to folders, and never throws. */
 export function nearFilesAt(path: string): readonly string[] {
   const entries = tryOr(() => readdirSync(path, { withFileTypes: true }), undefined);
   if (entries === undefined) return [path];
@@ -143,7 +147,10 @@ export function fromSnapshot({ entities }: ExportFile, where: string): EntityFil
   return { documents, notes: [], wholeModel: 'snapshot' };
 }
 
-/** The saved models of several routers share entities, and a router that was offline has an older copy. */
+/**
+ * Keeps only the newest copy of each entity. The saved models of several routers share entities, and a router that was offline
+ * has an older copy.
+ */
 export function withoutOlderCopies(documents: readonly PlacedDocument[]): readonly PlacedDocument[] {
   const newest = new Map<string, PlacedDocument>();
   const keyOf = ({ kind, id }: PlacedDocument): string => `${kind}/${id}`;

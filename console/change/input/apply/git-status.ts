@@ -1,4 +1,4 @@
-/** Asks git which files of a checkout it tracks, which it ignores, and where the checkout lacks what it holds. */
+/** Asks git which files of a checkout are tracked, which are ignored, and which are missing from the working tree. */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { cached } from '../../../../messaging/util/memoize.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 
-/** Something that git holds, and that this checkout does not show. */
+/** A path that is in the git index, but is missing or misrepresented in the working tree. */
 export interface CheckoutGap {
   readonly path: string;
   readonly sentence: string;
@@ -19,23 +19,23 @@ interface Listing {
   readonly tracked: ReadonlyMap<string, string>;
   /** Files, and folders that are ignored as a whole. */
   readonly ignored: ReadonlySet<string>;
-  /** By the nearest folder that exists. */
+  /** The gaps, keyed by their nearest existing parent folder. */
   readonly gaps: ReadonlyMap<string, readonly CheckoutGap[]>;
-  /** False if the modes on this disk mean nothing to git. */
+  /** False if git ignores the file modes on this disk (`core.filemode`). */
   readonly hasModes: boolean;
 }
 
 const nothing: Listing = { tracked: new Map(), ignored: new Set(), gaps: new Map(), hasModes: true };
 const listingBytesMax = 2 ** 28;
 
-/** All paths are real ones. Git runs once for each checkout, however many folders are read from it. */
+/** All paths must be real paths, without symbolic links. Each checkout is listed once, however many folders are read from it. */
 export class GitStatus {
   readonly #scopes: readonly string[];
   readonly #onUnknown: (sentence: string) => void;
   readonly #starts = new Map<string, string>();
   readonly #listings = new Map<string, Listing>();
 
-  /** @param scopes the folders outside of which no file is read, each with a separator at its end */
+  /** @param scopes the folders from which files may be read, each with a trailing separator */
   constructor(scopes: readonly string[], onUnknown: (sentence: string) => void) {
     this.#scopes = scopes;
     this.#onUnknown = onUnknown;
@@ -50,7 +50,7 @@ export class GitStatus {
     return hasModes || !tracked.has(path) ? (modeOnDisk & 0o100) !== 0 : tracked.get(path) === '100755';
   }
 
-  /** The gaps among the entries of this folder, with the subfolders that are missing as a whole. */
+  /** The gaps directly in this folder, and those in its subfolders that are missing entirely. */
   gapsIn(folder: string): readonly CheckoutGap[] {
     return this.#listingOf(folder).gaps.get(folder) ?? [];
   }
@@ -59,7 +59,7 @@ export class GitStatus {
     return [...this.#listingOf(folder).gaps.values()].flat().filter(({ path }) => path.startsWith(join(folder, sep)));
   }
 
-  /** False within a folder that git ignores as a whole. */
+  /** Whether git ignores this path itself. Returns false for a path inside a folder that is ignored as a whole. */
   isIgnored(path: string): boolean {
     const { ignored } = this.#listingOf(dirname(path));
     const isWithinIgnored = (folder: string): boolean =>
@@ -80,7 +80,7 @@ export class GitStatus {
     return cached(this.#listings, start, () => this.#list(start));
   }
 
-  /** The top of the checkout that has this folder; empty if there is none. */
+  /** The root of the checkout that contains this folder; empty if there is none. */
   #topOf(folder: string): string {
     return cached(this.#starts, folder, () => {
       if (existsSync(join(folder, '.git'))) return folder;
@@ -89,7 +89,8 @@ export class GitStatus {
   }
 
   #list(start: string): Listing {
-    // A hook sets these for its own repository. The monitor is a program that the checkout's settings could name.
+    // A git hook sets these variables for its own repository, so remove them. `core.fsmonitor` is turned off, because the
+    // checkout's settings could use it to run a program.
     const env = Object.fromEntries(
       Object.entries(process.env).filter(([name]) => !/^GIT_(DIR|WORK_TREE|INDEX_FILE)$/.test(name)),
     );

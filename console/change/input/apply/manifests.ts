@@ -10,7 +10,7 @@ import type { PlacedDocument } from './entity-files.js';
 export interface Manifest
   extends Draft,
     Pick<PlacedDocument, 'placeOf' | 'unquoted' | 'suspects' | 'routers' | 'isExported'> {
-  /** The selector in the tags, as `model get` and `export` print it. The key `routers` wins over it. */
+  /** The selector in the tags, as `model get` and `export` print it. The key `routers` takes precedence. */
   readonly recordedRouters?: string | undefined;
   /** The version on which the file was based. */
   readonly version?: number | undefined;

@@ -1,6 +1,6 @@
 /**
- * The last step of reading a config, which needs its type and what the model holds. Every command and dialog that reads
- * YAML takes this step before it plans a write. Pure.
+ * The last step of reading a config: converts unquoted booleans and checks suspect files. This needs the config's type and its
+ * stored data. Every command and dialog that reads YAML does this before it plans a write. Pure.
  */
 
 import { nextOfConfig } from '../../../../messaging/wire/kinds/config.js';
@@ -26,7 +26,7 @@ export const isUnsettled = ({ unquoted = [], suspects = [] }: Unsettled): boolea
   unquoted.length + suspects.length > 0;
 
 /**
- * Converts the booleans, and refuses what looks like an accident. If nothing is converted, `document` is the given one.
+ * Converts unquoted booleans, and refuses suspect files. If nothing is converted, the same `document` object is returned.
  * @throws QuorateError `invalid-config` | `invalid-entity`, with the place in the file
  */
 export function settleData<Document extends Unsettled>(

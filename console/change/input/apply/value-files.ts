@@ -1,4 +1,4 @@
-/** The files that configs take as values with `!file` and `!folder`. No file outside the folders that `-f` has named is read. */
+/** Reads the files that configs include with `!file` and `!folder`. It reads no file outside the folders given with `-f`. */
 
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
@@ -28,10 +28,13 @@ import { type FolderListing, FolderProblem, listFolder, type Surroundings, stead
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
 
-/** `join` would remove a `..` that follows a link, unlike the system. */
+/**
+ * Resolves a path relative to a file. It avoids `join`, which would collapse a `..` after a symbolic link, unlike the operating
+ * system.
+ */
 const beside = (file: string, path: string): string => `${dirname(file)}${sep}${path}`;
 
-/** False for standard input under any of its names, and for a pipe. */
+/** Whether this is a regular file, so that relative paths can start from its folder. False for standard input and for a pipe. */
 function isInFolder(file: string): boolean {
   const isDescriptor = file === '-' || /^\/(?:dev\/(?:stdin$|fd\/)|proc\/)/.test(resolve(file));
   return !isDescriptor && tryOr(() => statSync(file).isFile(), false);
@@ -48,12 +51,12 @@ function treeWithTags(file: string): YamlTree | undefined {
   return mayHaveFileTags(text) ? yamlTree(text) : undefined;
 }
 
-/** Finds and reads the values of one command, and remembers what it has read. */
+/** Finds and reads the included files for one command, and caches them. */
 export class ValueFiles {
   readonly #folders: readonly string[];
   readonly #surroundings: Surroundings & { readonly git: GitStatus };
   readonly #trees = new Map<string, { readonly tree: YamlTree | undefined }>();
-  /** These two are keyed by real paths, because many configs may share a folder or a file. */
+  /** `#listings` and `#values` are keyed by real paths, because many configs may share a folder or a file. */
   readonly #listings = new Map<string, FolderListing>();
   readonly #values = new Map<string, StoredValue>();
   readonly #warnings = new Set<string>();
@@ -71,8 +74,8 @@ export class ValueFiles {
   }
 
   /**
-   * Returns the files that hold entities: all but those that one of them takes as a value. A file with a mistyped path comes
-   * first, because the file that it meant would otherwise be refused as entities before it.
+   * Separates the entity files from the files that they include with a tag. A file with a mistyped path in a tag is put first,
+   * so that the typo is reported. Otherwise, the file that it meant to include would be parsed as entities, and fail first.
    */
   sort(files: readonly string[]): SortedFiles {
     const all = files.filter(isInFolder).map((file) => {
@@ -86,7 +89,7 @@ export class ValueFiles {
       };
     });
     const values = new Set<string>();
-    // A tag within a value is only text, so begin with the files that no other file takes.
+    // A tag inside an included file is only text, so begin with the files that no other file includes.
     for (let open = all; ;) {
       const taken = new Set(open.flatMap(({ takes }) => takes));
       const certain = open.filter(({ real }) => !isAmong(taken, real));
@@ -102,7 +105,10 @@ export class ValueFiles {
     return { withEntities, isValue };
   }
 
-  /** The real paths of the file or the folder, and of what its links bring into it. Undefined if it cannot be read. */
+  /**
+   * The real paths that a tag includes: the file or folder, and the targets of its links that lie outside it. Undefined if it
+   * cannot be read.
+   */
   #takenBy(file: string, { tag, path }: TaggedPath): readonly string[] | undefined {
     const find = (): readonly string[] => {
       const real = this.#realOf(new Place(file, path, 'file'));
@@ -171,7 +177,7 @@ export class ValueFiles {
     return { value: referenceValue({ type: 'folder', root: buildFolder(stored, addBlock) }), suspects };
   }
 
-  /** What git holds below a folder, and the checkout does not show. */
+  /** The paths below a folder that are in the git index, but missing or misrepresented in the working tree. */
   gapsBelow(folder: string): readonly CheckoutGap[] {
     return this.#surroundings.git.gapsBelow(realPath(folder));
   }
@@ -188,7 +194,7 @@ export class ValueFiles {
 
 export interface SortedFiles {
   readonly withEntities: readonly FileWithEntities[];
-  /** Whether a file or a folder is a value, or lies in one. */
+  /** Whether a tag includes this file or folder, or a folder above it. */
   readonly isValue: (path: string) => boolean;
 }
 
@@ -201,7 +207,7 @@ interface StoredValue {
 const isAmong = (paths: ReadonlySet<string>, path: string): boolean =>
   paths.has(path) || (path !== dirname(path) && isAmong(paths, dirname(path)));
 
-/** A path after a tag, with the refusals that name it. */
+/** The path of a `!file` or `!folder` tag. It builds the errors about that path. */
 class Place {
   readonly name: string;
   readonly file: string;
@@ -244,7 +250,7 @@ function readBytes(place: Place, real: string): Buffer {
   return place.attempt(() => readFileSync(real));
 }
 
-/** Neither a pointer nor a blank file is larger than this. */
+/** Larger files are not tested for being a Git LFS pointer or blank. */
 const suspectBytesMax = 64 * 1024;
 
 function suspectsOf(bytes: Buffer, key?: string): StoredValue['suspects'] {

@@ -1,4 +1,7 @@
-/** Lists what `!folder` delivers. It reads no file, and stops at the limits of a folder. */
+/**
+ * Lists the entries that `!folder` delivers, without reading any file's content. It fails as soon as the folder exceeds a
+ * limit.
+ */
 
 import { lstatSync, readdirSync, readlinkSync, realpathSync, type Stats } from 'node:fs';
 import { basename, dirname, isAbsolute, join, sep } from 'node:path';
@@ -19,7 +22,7 @@ import { type GitStatus, refuseGap } from './git-status.js';
 const plumbing = /^\.(?:git|gitkeep|keep|gitignore|gitattributes|gitmodules)$|^\.\.(?:data|\d{4}_[\d_.]+)$/;
 const keepers = ['.gitkeep', '.keep', '.gitignore'];
 
-/** These are delivered only if git tracks them. */
+/** Files that tools leave behind. They are delivered only if git tracks them. */
 const leftovers = [
   // patches and editors
   /\.(?:orig|rej)$|~$|^#.*#$|^\.#|^\..*\.(?:sw[a-p]|kate-swp)$|^\.(?:editorconfig|idea|vscode)$/,
@@ -33,11 +36,11 @@ const isLeftover = (name: string, siblings: readonly string[]): boolean =>
   leftovers.some((pattern) => pattern.test(name)) ||
   (mergeCopy.test(name) && siblings.includes(name.replace(mergeCopy, '')));
 
-/** Whether a folder with these entries has no content, and no file that says that this is meant. */
+/** Whether a folder with these entries has no content, and no marker such as `.gitkeep` that shows it is empty on purpose. */
 export const isBare = (names: readonly string[]): boolean =>
   names.every((name) => (plumbing.test(name) || isLeftover(name, names)) && !keepers.includes(name));
 
-/** The first name that is not UTF-8. Node has replaced its bytes, so it cannot be opened. */
+/** The first name that is not valid UTF-8. Node replaces the invalid bytes, so such a file cannot be opened. */
 export const undecodedAmong = (folder: string, names: readonly string[]): string | undefined =>
   names.find((name) => name.includes('\ufffd') && !lstatSync(join(folder, name), { throwIfNoEntry: false }));
 
@@ -47,7 +50,7 @@ export type ListedEntry =
 
 export interface FolderListing {
   readonly entries: readonly ListedEntry[];
-  /** The relative paths of the bare folders. That of the folder itself is empty. */
+  /** The relative paths of the folders that are empty and have no marker. The listed folder itself has the path `''`. */
   readonly bare: readonly string[];
   /** The relative paths that git ignores. */
   readonly ignored: readonly string[];
@@ -55,9 +58,11 @@ export interface FolderListing {
 
 export interface Surroundings {
   readonly git: Pick<GitStatus, 'isTracked' | 'isIgnored' | 'isIgnoredBelow' | 'isExecutable' | 'gapsIn'>;
-  /** Whether a real path belongs to the fleet. */
+  /** Whether a real path lies within the folders given with `-f`. */
   readonly isInFleet: (real: string) => boolean;
-  /** Resolves a folder, and gives the same answer each time, so that a link which is switched is not read half and half. */
+  /**
+   * Resolves a folder to its real path. The result is cached, so that switching a link during the read cannot mix two versions.
+   */
   readonly realFolder: (path: string) => string;
 }
 
@@ -86,7 +91,7 @@ interface Place {
   readonly above: readonly string[];
 }
 
-/** Folders count too, because links among them can multiply them without adding a file. */
+/** Maximum number of files and folders to visit. Folders count too, because links can multiply them without adding a file. */
 const placesMax = 4 * folderFilesMax;
 
 class FolderWalk {
@@ -96,7 +101,7 @@ class FolderWalk {
   readonly #bare: string[] = [];
   readonly #ignored: string[] = [];
   readonly #links: Place[] = [];
-  /** The subfolders that have a file which says that they are meant to exist. */
+  /** The subfolders that contain a marker such as `.gitkeep`. */
   readonly #kept: string[] = [];
   /** The type and the real path of everything that was found. */
   readonly #types = new Map<string, FolderEntry['type']>();
@@ -110,7 +115,7 @@ class FolderWalk {
 
   listing(): FolderListing {
     this.#add({ path: '', real: this.#top, above: [] }, lstatSync(this.#top));
-    // Links come last, because one may lead to anything that the folder has. The loop also visits those that it adds.
+    // Links are resolved last, because a link may point to any other entry. The loop also visits the links that it finds.
     for (const link of this.#links) this.#addLink(link);
     const parents = new Set([...this.#entries.map(({ path }) => path), ...this.#kept].flatMap(foldersAbove));
     const empty = this.#kept.filter((path) => !parents.has(path)).map((path) => ({ path, type: 'folder' as const }));
@@ -169,7 +174,7 @@ class FolderWalk {
     const isInner = inner !== undefined && this.#reals.get(inner) === real;
     if (isInner || real === undefined || !isInFleet(real) || git.isIgnoredBelow(this.#top, real))
       return this.#push({ path, type: 'link', target });
-    // The place is no link at the site, so other links may lead to it and through it.
+    // The site gets a copy instead of this link, so other links may point to it or through it.
     this.#types.delete(path);
     this.#add({ ...place, real }, lstatSync(real));
   }

@@ -1,4 +1,4 @@
-/** Deals with the configs of a file to import whose stored files are neither in it nor in the cluster. */
+/** Handles the imported configs whose stored files are neither in the import file nor in the cluster. */
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { packFileName } from '../../../../messaging/contents/pack-file.js';
 import { rootsOfEntities } from '../../../contents/copies.js';
@@ -8,7 +8,8 @@ import { invalidImport } from '../../../model-files/invalid-import.js';
 import type { AnySource, Wanted } from '../../../model-files/source.js';
 
 /**
- * A router saves only the files of its own configs, so any other config of its model is marked, and left out.
+ * Marks the configs whose files are missing, so that the import leaves them out. A router saves the files of only its own
+ * configs, so the other configs of its saved model may lack theirs.
  * @throws QuorateError `import-invalid` for an export or a snapshot, which has all files unless it is damaged
  */
 export async function withoutLostFiles(source: AnySource, client: ApiClient, where: string): Promise<AnySource> {

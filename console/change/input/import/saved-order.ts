@@ -13,7 +13,7 @@ export interface SavedModel extends ExportFile {
   readonly where: string;
 }
 
-/** Routers of 0.3.0 mark a model that they have kept only by the name of its file. */
+/** Routers of release 0.3.0 mark a kept model only by its file name. */
 const keptFileName = /^model\.epoch-\d+\.json$/;
 const remedy =
   'Import only the files of the history that you want to keep. Afterwards, `quorate import FILE --dry-run` shows what another file would add.';

@@ -1,4 +1,4 @@
-/** Selects the routers of a wait that does not cover all those that a change concerns. */
+/** Selects the routers to wait for, if the wait must not cover all routers that the change concerns. */
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { applyStateOf } from '../../../../messaging/rules/rollout/reports.js';
@@ -11,10 +11,10 @@ import { type Described, readConfigs } from './own-configs.js';
 export class AwaitedRouters {
   /** The routers that the last `read` has left out, because they reject only entities that are not in the files. */
   foreign: readonly string[] = [];
-  /** The online routers that it has left out, because they are on the other timeline. */
+  /** The online routers that the last `read` has left out, because they are on the other timeline. */
   unadopted: ReadonlySet<string> = new Set();
 
-  /** @param files only for a run without changes */
+  /** @param files the contents of the command's files; given only if the command has written nothing */
   constructor(
     readonly client: ApiClient,
     readonly files: Described | undefined,
@@ -39,8 +39,8 @@ export class AwaitedRouters {
 }
 
 /**
- * The routers whose progress on the whole model counts for a run without changes. A router that is busy with something
- * else, or rejects something else, is judged only by its configs. `foreign` names the latter.
+ * Selects the routers that a run without changes waits for. A router that is still applying or rejecting something outside the
+ * files is left out, and is judged only by its configs. `foreign` lists the routers that reject something outside the files.
  */
 async function routersOfFiles(client: ApiClient, fleet: readonly RouterView[], described: Described) {
   const keys = new Set(described.entities.map(entityKey));

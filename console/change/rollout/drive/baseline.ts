@@ -21,7 +21,7 @@ export class Baseline {
 
   /**
    * Call this before the write.
-   * @param listed the online routers, if the leader has named them. That saves reading the details of a whole fleet.
+   * @param listed the online routers, if the leader has already listed them, which saves reading the details of the whole fleet
    */
   static async read(client: ApiClient, listed?: readonly string[]): Promise<Baseline> {
     return new Baseline(listed ?? (await allRouters(client)).flatMap(({ id, online }) => (online ? id : [])));
@@ -29,7 +29,7 @@ export class Baseline {
 
   /**
    * Adds the lost routers that the leader does not know of.
-   * @param only the routers that the summary is about, if it is not about all that the change concerns
+   * @param only the routers that the summary covers, if it does not cover all routers that the change concerns
    */
   async addLostRouters(client: ApiClient, summary: ReportSummary, only?: readonly string[]): Promise<ReportSummary> {
     const { counts, offline, position } = summary;

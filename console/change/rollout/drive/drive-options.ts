@@ -14,9 +14,12 @@ export type DriveEvent =
   | { readonly type: 'failed'; readonly reason: string };
 
 export interface DriveSettings extends Readonly<Partial<NonNullable<StagedRollout['drive']>>> {
-  /** Set if another command has begun the rollout. It keeps that command's pause, and is only followed while it has a driver. */
+  /**
+   * Set if another command has started the rollout. This command then keeps the rollout's pause, and only follows it while it
+   * has a driver.
+   */
   readonly isGuest?: boolean | undefined;
-  /** Set if the change does not wait for windows. The session sends that with each request. */
+  /** Set if the change does not wait for windows. The session sends this flag with each request. */
   readonly now?: boolean | undefined;
 }
 

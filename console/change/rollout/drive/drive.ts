@@ -41,7 +41,7 @@ export async function driveRollout(
   }
 }
 
-/** The leader takes over a rollout that cannot move before a window opens. */
+/** Whether the leader drives the rollout alone, because the rollout cannot continue before a window opens. */
 export const isHandedOver = ({ state, drive, waiting, heldBy }: StagedRollout): boolean =>
   state === 'running' && drive?.detach === true && (waiting ?? heldBy) !== undefined;
 
@@ -84,7 +84,7 @@ export async function followLeader(
   // The leader may still be finding out which routers of the first stage are alive.
   else onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
   while (!isOver(known) && (isDriven || !isGuest)) {
-    // The pauses start short again after each step, and when the bake time is over.
+    // The polling interval is reset after each step, and when the bake time is over.
     let wasBaking = false;
     known = await pollReports<StagedRollout>(
       async () => {

@@ -38,10 +38,16 @@ export interface WriteOutcome {
 const promptAfterMs = 400;
 /** How much longer to wait for the other routers once the change has certainly failed. */
 const afterFailureMs = 2_000;
-/** A leader that has just started asks for each router of the model. This is the time for those that it has no record of. */
+/**
+ * A new leader expects a report from every router of the model. After this time, routers of which it has no record are no
+ * longer awaited.
+ */
 const unrecordedMaxMs = 2_000;
 
-/** Polls until the verdict is certain, or the time is over. A rejection that stands at the timeout counts. */
+/**
+ * Polls until the verdict is certain or the timeout expires. A rejection that is still present at the timeout counts as a
+ * failure.
+ */
 export function followWrite(client: ApiClient, options: FollowOptions): Promise<WriteOutcome> {
   const { timeoutMs, signal, lost, lostAfter, baseline, tolerate, excused } = options;
   const params = {

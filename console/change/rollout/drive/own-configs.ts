@@ -13,12 +13,12 @@ import { type DescribedConfigs, describedConfigs } from '../../reconcile/describ
 
 /** What the files of a command describe. */
 export interface Described {
-  /** Those that the command does not write. */
+  /** The entities of the files that the command leaves unchanged. */
   readonly entities: readonly Pick<Entity, 'kind' | 'id'>[];
   readonly configs: DescribedConfigs;
 }
 
-/** For a command that has not read the model. */
+/** Reads the routers and configs, and finds those that the entities describe. For a command that has not read the model yet. */
 export async function describedIn(client: ApiClient, entities: Described['entities']): Promise<Described> {
   const keys = new Set(entities.map(entityKey));
   const model = [...(await allOfKind(client, 'router')), ...(await allOfKind(client, 'config'))];
@@ -53,13 +53,16 @@ export async function readConfigs(
   );
 }
 
-/** A leader of 0.12.0 does not say, but it names the change that wrote the data or assigned the config. */
+/**
+ * Whether the command at `position` changed this config. A 0.12.0 leader does not send `changed`, so the position of the change
+ * that wrote or assigned the config is compared instead.
+ */
 function isChangedAt(position: Position, { changed, lacks, change }: RunningConfig): boolean {
   const wanted = lacks ?? change;
   return changed ?? (typeof wanted === 'object' && formatPosition(wanted.position) === formatPosition(position));
 }
 
-/** A leader of 0.12.0 gives no causes, so they are taken from the reports. */
+/** Fills in missing causes from the routers' reports, because a 0.12.0 leader sends none. */
 async function withCauses(client: ApiClient, configs: readonly RouterConfig[]): Promise<readonly RouterConfig[]> {
   const lacksCause = ({ row }: RouterConfig): boolean => !isCurrent(row) && row.cause === undefined;
   if (!configs.some(lacksCause)) return configs;

@@ -40,7 +40,10 @@ export async function startRollout(
   return client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
 }
 
-/** Writes the windows, and returns the rest. They are no part of the rollout, which would keep their routers locked for days. */
+/**
+ * Writes the changes of windows at once, and returns the remaining steps. In the rollout, those changes would keep their
+ * routers locked for days.
+ */
 async function afterWindows(client: ApiClient, { steps, planned: { plan } }: PlannedRollout) {
   const isWindow = steps.map(changesWindowOnly);
   if (isWindow.every(Boolean)) return { steps, plan };
@@ -57,7 +60,7 @@ async function afterWindows(client: ApiClient, { steps, planned: { plan } }: Pla
 
 const windowsAtOnceMax = 64;
 
-/** The leader reads and judges a stored plan before it answers. */
+/** Timeout for starting a rollout with a stored plan, which the leader reads and validates before it answers. */
 const largeStartMs = 60_000;
 
 /** The last rollout, if a command with this request id has completed it. */

@@ -14,7 +14,7 @@ export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,
     Pick<RolloutView, 'stalled' | 'progress' | 'driven'> {
   readonly rollout: StagedRollout;
-  /** Absent if the leader does not say. */
+  /** The writes of the rollout's plan; absent if the leader does not return the plan. */
   readonly writes?: readonly PlannedWrite[] | undefined;
 }
 
@@ -41,7 +41,8 @@ async function plannedWrites(client: ApiClient, id: string): Promise<readonly Pl
 }
 
 /**
- * The rollout that a command of `quorate rollout` means. Without a name, that is the only unfinished one, or else the last.
+ * Returns the rollout that a `quorate rollout` command refers to. Without a name, this is the only unfinished rollout, or else
+ * the most recent one.
  * @throws QuorateError `usage` | `not-found`
  */
 export async function chosenRollout(client: ApiClient, name: string | undefined): Promise<RolloutView> {

@@ -184,8 +184,8 @@ export async function followUndo(
 }
 
 /**
- * The stages leave out some routers, and excuse faults that the change did not cause. A completed rollout therefore gets the
- * same verdict as any other write.
+ * Waits for the routers after a completed rollout, as after any other write. This is needed because the stages leave out some
+ * routers, and excuse faults that the change did not cause.
  * @throws QuorateError see {@link waitForRouters}
  */
 export async function judgeRollout(

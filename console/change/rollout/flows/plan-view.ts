@@ -83,7 +83,7 @@ export class PlanView {
     ];
   }
 
-  /** @param firstOf the config that has shown each change of a folder */
+  /** @param firstOf for each change of a folder, the first config under which it was shown */
   #entryLines(out: Output, { step, steps, changes: known }: Entry, firstOf: Map<string, string>): readonly string[] {
     const once = () => step.fields.map((each) => withoutRepeatedFolders(each, step.entity.name, firstOf));
     const changes = hasReferences(step.fields) ? shownChanges(once()) : (known ?? shownChanges(step.fields));

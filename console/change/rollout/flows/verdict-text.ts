@@ -1,4 +1,4 @@
-/** Words the verdict on a command: why it has failed, with a remedy for each cause, and what it names without failing. */
+/** Formats the verdict on a command: the causes of a failure with their remedies, and the warnings. */
 
 import {
   type Fault,
@@ -24,7 +24,7 @@ const codes = {
   pending: 'timeout',
 } as const satisfies Record<FaultCause, string>;
 
-/** The warnings about earlier faults are cut after this number. */
+/** Maximum number of warnings about earlier faults. */
 const earlierShownMax = 5;
 
 interface Circumstances {
@@ -44,7 +44,7 @@ export function failureOf(
   circumstances: Circumstances,
 ) {
   const byCause = Map.groupBy(outcome.verdict.faults, ({ cause }) => cause);
-  // After a failure, the other routers get only a moment, so their silence says nothing.
+  // After a certain failure, the other routers are awaited only briefly, so a missing report is not a fault.
   if (outcome.verdict.isDoomed) byCause.delete('pending');
   const causes = faultCauses.filter((cause) => byCause.has(cause));
   const faultsOf = (cause: FaultCause): readonly Fault[] => byCause.get(cause) ?? [];
@@ -117,7 +117,7 @@ function remedyOf(
 interface Exemptions {
   /** Null if the command has written nothing. */
   readonly position: Position | null;
-  /** The output of a rollout names these routers itself. */
+  /** The excused routers. They get no warning here, because the output of the rollout already lists them. */
   readonly excused?: readonly string[] | undefined;
   /** The routers that reject only entities that are not in the command's files. */
   readonly foreign: readonly string[];
@@ -177,7 +177,7 @@ function notCurrentTexts(configs: readonly RouterConfig[]): readonly string[] {
   );
 }
 
-/** The changed configs that gave every agent the same files as before. */
+/** The changed configs whose new data changed no file on any agent, which suggests that no rule reads the data. */
 function unreadConfigs(configs: readonly RouterConfig[]): readonly string[] {
   const own = configs.filter(({ isOwn, row }) => isOwn && row.type !== rulesType);
   return [...Map.groupBy(own, ({ row }) => runningName(row))].flatMap(([name, same]) =>

@@ -21,7 +21,7 @@ export const waitDefaultMs = 60_000;
 /** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */
 const undoWaitDefaultMs = 120_000;
 const faultsListedMax = 100;
-/** Each selection of routers lists the whole fleet. */
+/** Minimum polling interval if the routers are selected before each poll, because each selection lists the whole fleet. */
 const selectingPauseMinMs = 250;
 
 export interface WaitSettings {
@@ -36,7 +36,9 @@ export interface WaitSettings {
 
 /** What a command waits for. */
 export interface Awaited {
-  /** The command's last write. If it wrote nothing, the configs of its files are judged, or else the whole model. */
+  /**
+   * The command's last write. If it wrote nothing, the wait checks the configs of its files or, without files, the whole model.
+   */
   readonly position: Position | null;
   readonly described?: Described | undefined;
   /** The online routers that the change stops. They are not counted as applied. */
@@ -47,7 +49,7 @@ export interface Awaited {
   readonly lostAfter?: Position | undefined;
   /** The routers that a rollout has found to be within the tolerance. */
   readonly excused?: readonly string[] | undefined;
-  /** Set after the last stage of a rollout, which has judged the restarts, and printed its summary. */
+  /** Set after the last stage of a rollout. The stages have already judged the restarts of routers, and printed the summary. */
   readonly hasPassedStages?: boolean;
 }
 

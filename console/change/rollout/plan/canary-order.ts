@@ -21,10 +21,10 @@ interface History {
 interface RouterFacts {
   readonly effects: ReadonlyMap<string, RouterEffect>;
   readonly trials: readonly Trial[];
-  /** Those of the trials that are of delivered rules. */
+  /** The trials of delivered rules, a subset of `trials`. */
   readonly ruleTrials: readonly Trial[];
   readonly appliedOf: (id: string) => AppliedReport | undefined;
-  /** Names the shared configs of which the router gets new data. */
+  /** Returns a key that identifies the shared configs whose new data the router gets. */
   readonly sharedOf: (id: string) => string;
 }
 
@@ -46,7 +46,7 @@ export function bestFirst(
   const testsPart = new Set(trials.flatMap(({ router, evidence }) => (evidence === 'counts' ? [] : router)));
   const groupOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, spread) ?? '';
   const testedGroups = new Set(tested.values().map(groupOf).filter(Boolean));
-  // A stage would have to wait if another rollout were testing the rest of its group.
+  // Avoid a router if another rollout is testing the rest of its group, because the stage would have to wait.
   const sharingOf = (id: string): number => (tested.has(id) ? 1 : 2 * Number(testedGroups.has(groupOf(id))));
   const nextChance = nextChances(at ?? 0);
   const held = routersById(before);
@@ -54,7 +54,7 @@ export function bestFirst(
   const opensAt = (id: string): number =>
     at === undefined || counted.has(id) || isFirstConfig(id) ? 0 : nextChance(windowsOf(entities.get(id))) - at;
   const rulesOf = Map.groupBy(ruleTrials, ({ router }) => router);
-  // From the weightiest criterion to the least.
+  // In order of priority, highest first.
   const criteria = [
     (id: string) => testsNothing.has(id),
     (id: string) => !rulesOf.has(id),

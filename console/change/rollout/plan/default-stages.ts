@@ -15,7 +15,10 @@ import { type FleetChange, fleetOf, type PlannedPolicy } from './split-stages.js
 
 type Change = Omit<FleetChange, 'policy'>;
 
-/** No earlier write counts against this policy, because only the leader could know of it. */
+/**
+ * The policy that the default stages imply. No earlier writes count against its allowance, because only the leader could track
+ * them.
+ */
 export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): PlannedPolicy {
   const entities = routersById(before);
   const online = routers.filter((view) => view.online);
@@ -28,19 +31,19 @@ export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): P
   return { stages, bakeMs, allowance: { limit: Math.max(1, inFirstStage), used: [] }, isImplied: true };
 }
 
-/** Whether the change alters what several routers run. Otherwise, a stage has nobody to protect. */
+/** Whether the change affects what more than one router runs. If not, stages would protect no router. */
 export function concernsSeveral({ before, after }: Pick<Change, 'before' | 'after'>): boolean {
   return routerEffects(before, after).size > 1;
 }
 
-/** Whether one of several changed routers could test new data, now or when it returns. */
+/** Whether the change affects several routers, and at least one of them could test new data, now or when it is back online. */
 export function hasTester(change: Change): boolean {
   const effects = routerEffects(change.before, change.after);
   const takesPart = takesPartIn(change);
   return effects.size > 1 && effects.entries().some(([id, { changedTypes }]) => takesPart(id, changedTypes));
 }
 
-/** Whether one of several routers that lose all their services could show the harm. */
+/** Whether several routers lose all their services, and at least one of them could report the harm. */
 export function showsLoss(change: Change, cutOff: readonly string[]): boolean {
   const takesPart = takesPartIn(change);
   return cutOff.length > 1 && cutOff.some((id) => takesPart(id));
@@ -60,12 +63,13 @@ export function stopRefusal(change: Change): QuorateError | null {
   return serving.length > policy.allowance.limit ? tooManyStoppedError(serving, { ...change, policy }) : null;
 }
 
-/** The leader knows the id of such a router from an earlier run, but has no report. */
+/** Whether the leader knows only the router's id, from an earlier run, and has no report from it. */
 const isUnheard = ({ online, protocolVersion }: RouterView): boolean => !online && protocolVersion === null;
 
 /**
- * Returns whether a router has a rule or an `onConfig` handler for one of these types, or for any type.
- * An unheard router is assumed to have one, unless a known router runs such a config without any.
+ * Returns a function that tells whether a router has a rule or an `onConfig` handler for one of the given types (default: any
+ * type). A router without a report is assumed to have one, unless another router is known to have a config of that type without
+ * any handler.
  */
 export function takesPartIn({
   before,

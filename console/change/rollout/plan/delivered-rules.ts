@@ -20,7 +20,7 @@ import { knownBlocks } from '../../../contents/known.js';
 export const isRulesConfig = (entity: Pick<Entity, 'kind' | 'spec'>): boolean =>
   entity.kind === 'config' && typeOfConfig(entity) === rulesType;
 
-/** False for rules that cannot be read, which a check of the write refuses. */
+/** The parsed rules of a config, or false if they are invalid. A separate check refuses invalid rules. */
 const parsed = memoized(({ spec }: Entity) =>
   tryOr(() => parseRules(fileOfField(spec['data'], 'rules', knownBlocks)), false as const),
 );
@@ -44,7 +44,7 @@ function configsIn(model: readonly Entity[]): (router: string, type: string) => 
     routers.get(router)?.spec['disabled'] === true ? undefined : configOf(reader, routers.get(router), type);
 }
 
-/** By router, the config with which it gets new rules. */
+/** Maps each router that gets new rules to the config that contains them. */
 export function newRulesIn({ before, after }: ModelChange): ReadonlyMap<string, Entity> {
   if (!after.some(isRulesConfig)) return new Map();
   const [had, has] = [configsIn(before), configsIn(after)];
@@ -69,7 +69,10 @@ export function withDeliveredRules(routers: readonly RouterView[], change: Model
   });
 }
 
-/** One for each router and each rule that is new to it, if it has a config for that rule. Only then does it test the rule. */
+/**
+ * Returns one trial for each router and each rule that is new to it. A router tests a rule only if it has a config for that
+ * rule.
+ */
 export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]): readonly Trial[] {
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];
@@ -87,7 +90,10 @@ export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]
   });
 }
 
-/** A slip in a type or a path may pass every check of a site, so the plan says what the delivered rules let go of. */
+/**
+ * Returns warnings about the config types and paths that the new rules no longer cover. A typo in a type or a path may pass
+ * every check on a site.
+ */
 export function droppedByRules(change: ModelChange): readonly string[] {
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];

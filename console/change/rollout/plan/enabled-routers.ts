@@ -1,4 +1,4 @@
-/** A disabled router is offline, so no stage can give it a change first. This guards the change that enables it. */
+/** Guards a change that enables routers. A disabled router is offline, so no stage can test new data on it first. */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { programOf } from '../../../../messaging/rules/rollout/programs.js';
@@ -47,7 +47,7 @@ const configsById = (model: readonly Entity[]) => byIdOfKind(model, 'config');
 const dataOf = (config: Pick<Entity, 'spec'> | null | undefined): string | undefined =>
   config ? canonicalJson(config.spec['data'] ?? {}) : undefined;
 
-/** An arrival of data that the router is not known to have had. */
+/** A config that a router gets when it is enabled, with data that the router is not known to have run before. */
 interface Untried extends Arrival {
   /** The request that stored the data. Null if the change itself writes it, and undefined if the history does not say. */
   readonly request: string | null | undefined;
@@ -55,7 +55,7 @@ interface Untried extends Arrival {
 
 /**
  * Refuses to enable several routers with data that is new to them, unless an online router runs it or will test it. As in a
- * rollout, the configs of single sites share one canary for each type: a site that has its data from the same command.
+ * rollout, per-site configs of one type need only one canary, which is a site that got its data from the same command.
  */
 export async function enablingRefusal(client: ApiClient, change: Models): Promise<QuorateError | null> {
   const held = routersById(change.before);
@@ -102,7 +102,10 @@ async function untriedAmong(
   return untried;
 }
 
-/** @param witnesses those with a config of the sites' type */
+/**
+ * Returns the sites whose data no canary has tested or will test.
+ * @param witnesses the witnesses that have a config of the same type as the sites
+ */
 async function withoutCanary(
   client: ApiClient,
   sites: readonly Untried[],
@@ -128,7 +131,7 @@ function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arr
     .filter(({ router, type }) => takesPart(router, [type]));
 }
 
-/** The online routers that will test new data of a config, or whose program runs its data and is well. */
+/** The online routers that will test new data of a config, or whose program already runs the data and is not unhealthy. */
 function witnessesIn({ before, after, routers }: Fleet): readonly Witness[] {
   const { isOnline, appliedOf, isCurrent } = fleetOf(routers);
   const configs = configsById(after);
@@ -151,7 +154,10 @@ function witnessesIn({ before, after, routers }: Fleet): readonly Witness[] {
   );
 }
 
-/** Undefined if the router did not have the config then, or if the histories do not show it. */
+/**
+ * The data of the config at the time when the router was disabled. Undefined if the router did not have the config then, or if
+ * the histories do not show it.
+ */
 function dataWhenDisabled(ofRouter: History, config: Entity, ofConfig: History): string | undefined {
   const disabling = ofRouter.changes.find(({ before }) => before?.spec['disabled'] !== true);
   if (!disabling?.before || !configIdsOf(disabling.before).includes(config.id)) return undefined;

@@ -1,4 +1,4 @@
-/** Finds the unfinished rollout that is in the way of a change, as the leader would. Pure. */
+/** Finds the unfinished rollout that conflicts with a change, by the same rules as the leader. Pure. */
 
 import { patchBetween } from '../../../../messaging/rules/model/patch.js';
 import {
@@ -40,7 +40,7 @@ export function plannedWriteOf({ type, kind, entity, before, version }: Step): P
   };
 }
 
-/** A window is written before the data that it guards, and no rollout locks it. */
+/** Whether the step changes only a router's window. Such a step is written before the data, and no rollout locks it. */
 export const changesWindowOnly = ({ type, fields }: Step): boolean =>
   type === 'updated' && fields.length > 0 && fields.every(({ field }) => field === 'spec.window');
 
@@ -62,7 +62,7 @@ function footprintOfRollout({ writes, details }: UnfinishedRollout, model: Footp
     : { ...footprintOf([], model), written: new Map(details.entities.map((key) => [key, true])) };
 }
 
-/** Names what the rollout has locked of the entities that the steps write. */
+/** Describes an entity that the steps write and the rollout has locked; undefined if there is none. */
 export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
   const keys = new Set(unfinished.details.entities);
   const own = steps
@@ -79,9 +79,9 @@ export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Cha
   );
 }
 
-/** Why the steps cannot be written even at once. */
+/** Returns the error if the steps conflict with a rollout's locks, which forbids the write even without stages. */
 export function lockRefusal(rollouts: readonly UnfinishedRollout[], change: Change): QuorateError | null {
-  // A router's first config never waits.
+  // The configs that the steps assign. A router's first config is exempt, so that it never waits for a rollout.
   const added = change.steps.flatMap(({ kind, before, entity }) => {
     const had = configIdsOf(before ?? { spec: {} });
     return kind === 'router' && had.length === 0 ? [] : configIdsOf(entity).filter((id) => !had.includes(id));
@@ -108,7 +108,7 @@ export function sharedPart(unfinished: UnfinishedRollout, { steps, before }: Cha
 }
 
 /**
- * Why the steps cannot have a rollout of their own now.
+ * Returns the error if the unfinished rollouts prevent the start of a rollout for these steps.
  * @param isParallel whether the gate `parallel-rollouts` is raised
  */
 export function startRefusal(

@@ -1,4 +1,4 @@
-/** Compares files with the unfinished rollouts, and leaves to each what it already delivers. Pure. */
+/** Compares files with the unfinished rollouts, and removes from the plan the changes that a rollout already delivers. Pure. */
 
 import { isSameContent } from '../../../../messaging/contents/compare.js';
 import { patched } from '../../../../messaging/rules/model/patch.js';
@@ -21,25 +21,28 @@ export interface WantedModel {
   readonly after: readonly Entity[];
   /** The entities that the files name or prune. */
   readonly described: ReadonlySet<string>;
-  /** With `--only`: of a router, the files describe only the references to these configs. */
+  /** Set with `--only`. The files then describe only a router's references to the configs that this function accepts. */
   readonly isOwnConfig?: ((id: string) => boolean) | undefined;
 }
 
 export interface Standing {
   readonly unfinished: UnfinishedRollout;
-  /** The entities to which it gives the values of the files. For a router, it may give only some of the references. */
+  /**
+   * The entities to which the rollout gives the same values as the files. For a router, this may cover only some config
+   * references.
+   */
   readonly delivered: ReadonlyMap<string, readonly string[] | 'whole'>;
-  /** The routers whose windows it writes. Any other window is not its concern. */
+  /** The routers whose windows the rollout writes. The windows of other routers are not compared. */
   readonly windows: ReadonlySet<string>;
-  /** The entities to which the files give other values. */
+  /** The entities to which the files give other values than the rollout does. */
   readonly contradicted: readonly string[];
-  /** Whether the files describe all that it writes, so that they can take its place. */
+  /** Whether the files describe everything that the rollout writes, so that they can replace the rollout. */
   readonly isCovered: boolean;
 }
 
 const byKey = (entities: readonly Entity[]) => new Map(entities.map((each) => [entityKey(each), each]));
 
-/** A rollout that is being undone, or whose plan is unknown, delivers nothing. */
+/** Compares the files with one rollout. A rollout that is being undone, or whose plan is unknown, delivers nothing. */
 export function standingOf(
   unfinished: UnfinishedRollout,
   { held, after, described, isOwnConfig }: WantedModel,
@@ -89,9 +92,10 @@ function isSame(
 }
 
 /**
- * The plan without what these rollouts deliver. An entity is not deleted while something that is left to them still refers to it.
- * @param aborted standings of rollouts that an override has aborted. Their values are not written either, except for a new entity
- * that the rest needs.
+ * Removes from the plan the changes that these rollouts deliver. A deletion is postponed if the entity is still referenced
+ * until a rollout completes.
+ * @param aborted the comparisons with the rollouts that an override has aborted. Their changes are removed too, except for a
+ * new entity to which the remaining steps refer.
  */
 export function withoutDelivered(
   plan: ApplyPlan,
@@ -151,7 +155,7 @@ function restOf(step: Step, deliveries: readonly (readonly [string, readonly str
   return fields.length === 0 ? undefined : { ...step, entity, fields };
 }
 
-/** For a command that only compares. Files that match the model now differ from it when the rollout completes. */
+/** Warns that files which match the model now will differ from it when the rollout completes. For commands that only compare. */
 export function stillChangingWarning({
   unfinished: { rollout },
   contradicted: [first, ...others],

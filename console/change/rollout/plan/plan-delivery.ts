@@ -41,7 +41,7 @@ import { type FleetChange, fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
 import { stageSlipRefusal } from './stage-selectors.js';
 
-/** What a write has to respect. */
+/** The rollout policy and the unfinished rollouts, which every write has to respect. */
 export interface RolloutState {
   readonly client: ApiClient;
   readonly leader: NodeStatus;
@@ -83,11 +83,13 @@ export interface DeliveryOptions {
   readonly staging?: Staging | null;
   /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
   readonly guardsServices?: boolean;
-  /** Set if the writes are a copy of a model. Its routers have had their configs, so they may get them back together. */
+  /**
+   * Set if the writes come from a copy of a model. Its routers have run their configs before, so they may all get them at once.
+   */
   readonly isCopy?: boolean | undefined;
   /** Whether an operator asks for another attempt at a change that has failed. */
   readonly retry?: boolean | undefined;
-  /** The words of the command, which a remedy repeats. */
+  /** The arguments of the command, which a remedy may quote. */
   readonly args?: readonly string[] | undefined;
 }
 
@@ -96,7 +98,7 @@ export interface StagedWrite extends Staging {
   readonly planned: StagePlan;
   readonly input: string;
   readonly retry: boolean;
-  /** The id of the stalled rollout whose place it takes. */
+  /** The id of the stalled rollout that this write replaces. */
   readonly replaces?: string | undefined;
   /** When each stage can begin, if any has to wait for a window. */
   readonly beginsAt?: readonly number[] | undefined;
@@ -115,7 +117,11 @@ export interface Delivery {
   readonly warnings: readonly string[];
 }
 
-/** Returns every refusal in the plan, next to the warnings that explain it. @throws QuorateError if a request fails */
+/**
+ * Plans the delivery of a change. A refusal is returned in the plan instead of thrown, together with the warnings that explain
+ * it.
+ * @throws QuorateError if a request fails
+ */
 export async function planDelivery(
   state: RolloutState,
   change: Change,
@@ -203,13 +209,16 @@ function beginningsOf({ plan }: StagePlan, { after, routers, bakeMs, at }: Fleet
 
 const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
 
-/** One change may bring a rule together with its config. */
+/** Reads the routers as they will be with their new delivered rules, because one change may add both a rule and its config. */
 async function expectedRouters(client: ApiClient, change: Change): Promise<readonly RouterView[]> {
   await loadFiles(client, [...new Set(newRulesIn(change).values())]);
   return withDeliveredRules(await settledRouters(client), change);
 }
 
-/** A new leader lists a disabled router as merely offline, until that router calls. It cannot return to test a change. */
+/**
+ * Marks disabled routers as refused, because they cannot come online to test a change. A new leader lists a disabled router as
+ * merely offline until the router contacts it.
+ */
 function withDisabledRefused(routers: readonly RouterView[], { before }: Change): readonly RouterView[] {
   const held = routersById(before);
   const refused = new QuorateError('access-denied', 'the router is disabled').toWire();
@@ -246,7 +255,7 @@ function cutOffInStages({ before, after }: Change, lost: LostServices | undefine
   return cutOff.every((id) => forGood.has(id)) ? cutOff : [];
 }
 
-/** What a policy would refuse in these stages. */
+/** For a cluster without a policy: warns about the risks in these stages that a policy would refuse. */
 function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly RouterView[]): readonly string[] {
   const fleet = fleetOf(routers);
   const skipped = skippedRouters(repeated, plan.stages, isWellIn(fleet));

@@ -45,8 +45,8 @@ export function impactOf({ before, after, routers, policy }: Omit<FleetChange, '
 }
 
 /**
- * Whether a change is rolled out under a policy. If not, it is written at once or refused. A change within the allowance
- * does not wait for a rollout that is in its way, or for a router that can confirm a stage.
+ * Whether a change gets stages under a policy. If not, it is written at once or refused. A change within the allowance is
+ * written at once if stages would have to wait for another rollout, or for a router that can confirm them.
  */
 export function usesStages(
   change: FleetChange & { readonly isOptional?: boolean },
@@ -64,7 +64,10 @@ export function usesStages(
   return !isBlocked && able.some(({ online }) => online);
 }
 
-/** The leader allows a router's first config at once. The commands do not, because it may replace files written by hand. */
+/**
+ * Whether a program of the router may be serving from files that were written by hand, which its first config would replace.
+ * The commands therefore guard a first config, although the leader allows it at once.
+ */
 export function mayServeByHand(view: RouterView, among?: readonly string[]): boolean {
   const mayServe = ({ types, lostTypes }: ProgramReport): boolean =>
     types.some((type) => among?.includes(type) !== false && !lostTypes.includes(type));
@@ -107,7 +110,10 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
   });
 }
 
-/** Routers without a rule all go last, so the policy's own stages can be too large. Advising those would not help. */
+/**
+ * Runs `admit`, and explains a refusal that routers without a rule have caused. They all go into the last stage, which can make
+ * it too large even with the policy's own stages. The usual advice to use those stages would not help.
+ */
 function admitted<Admission>({ unable }: StagePlan, admit: () => Admission): Admission {
   try {
     return admit();

@@ -1,4 +1,4 @@
-/** Words that the refusals of the planner and of the rollout policy share. Pure. */
+/** Text that the refusals of the planner and of the rollout policy share. Pure. */
 
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
@@ -40,7 +40,10 @@ export function firstConfigsError(routers: readonly string[]): QuorateError {
   );
 }
 
-/** How to stop routers on purpose. An override would also take the stages from the rest of the change. */
+/**
+ * The advice on how to stop routers on purpose. It suggests no override, which would also remove the stages from the rest of
+ * the change.
+ */
 export function stopRemedy(
   stopped: readonly string[],
   { after, policy }: Pick<FleetChange, 'after' | 'policy'>,
@@ -57,7 +60,8 @@ export function stopRemedy(
 }
 
 /**
- * A pause holds back the command that has begun the rollout too, because a pipeline runs it again and again.
+ * Returns the error for a paused rollout. Even the command that started the rollout does not resume it, because a pipeline may
+ * run that command repeatedly.
  * @param untilStage the stage after which this command would pause
  */
 export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): QuorateError | null {
@@ -73,7 +77,7 @@ export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): Qu
   );
 }
 
-/** Completes the remedy of a refusal that only the default stages cause. */
+/** Adds `--stages none` to the remedy of a refusal that only the default stages cause. */
 export function namingNoStages(refusal: QuorateError): QuorateError {
   const { remedy } = refusal;
   const flag = withoutStagesUnder(null);
@@ -84,7 +88,7 @@ export function namingNoStages(refusal: QuorateError): QuorateError {
   });
 }
 
-/** Ends the advice to repeat a change that has failed or was aborted. */
+/** The suffix for the advice to repeat a failed or aborted change. It names `--retry-failed` if the policy requires that flag. */
 export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy'>): string {
   return rolloutPolicy?.retry === 'manual' ? ' with `--retry-failed`' : '';
 }

@@ -88,7 +88,10 @@ export function planWithReturn(input: Parameters<typeof planWithinPolicy>[0]): S
   }
 }
 
-/** If the files have the stable data of a config, that is still a change for the routers with its staged data. */
+/**
+ * Adds or extends the step that ends a config's staged data. Even if the files contain the stable data, the routers with the
+ * staged data get a change.
+ */
 function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly Step[] {
   const own = steps.findLast(({ entity }) => entityKey(entity) === entityKey(config));
   if (own?.type === 'deleted' || own?.fields.some(({ field }) => field === 'spec.data')) return steps;

@@ -1,4 +1,7 @@
-/** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
+/**
+ * Splits each stage that lacks a canary, or would violate `--spread` or the policy, by moving some routers to an earlier stage.
+ * Pure.
+ */
 
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { applyStateOf, namesText } from '../../../../messaging/rules/rollout/reports.js';
@@ -32,9 +35,9 @@ export interface FleetChange {
   readonly spread?: string | undefined;
   /** The policy that the rollout has to satisfy. */
   readonly policy?: PlannedPolicy | null;
-  /** The routers of the stages at which other rollouts are. */
+  /** The routers in the current stages of other rollouts. */
   readonly tested?: ReadonlySet<string>;
-  /** The present time, unless windows do not count. */
+  /** The current time; undefined if the change ignores windows. */
   readonly at?: number | undefined;
 }
 

@@ -23,7 +23,8 @@ export interface GivenStaging extends Staging {
 }
 
 /**
- * Returns the stages of `--stages`, else those of the policy, else the default ones. An override turns both off.
+ * Returns the stages of `--stages`, else those of the policy, else the default ones. An override turns off both the policy's
+ * stages and the default stages.
  * @throws QuorateError `usage`
  */
 export function stagingOf(given: StageFlags, policy: CurrentPolicy | null = null): GivenStaging | null {

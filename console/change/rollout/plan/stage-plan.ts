@@ -5,7 +5,7 @@
  * - A change of a router, or of a config that only one router refers to, is written in that router's stage.
  * - New configs and config types affect no router until an entity refers to them, so they are written first. So is
  *   a rename that frees a name for one of them.
- * - A window is written first too, so that it holds for the data of the same change.
+ * - A window is written first too, so that it already applies to the data of the same change.
  * - Everything else reaches all routers at once, and is written with the last stage.
  */
 
@@ -44,7 +44,7 @@ import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
 import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
-/** The stalled rollout whose place a change takes. */
+/** The stalled rollout that a change replaces. */
 export interface Replacement {
   readonly replaces: string;
   /** The routers that received the stalled change. The holders are those that still run its staged data. */
@@ -183,7 +183,10 @@ export function planStages(given: StageInput): StagePlan | null {
   };
 }
 
-/** The leader would add a canary of its own choice, but the operator has said which routers go first. */
+/**
+ * Refuses a first stage whose selector matches only routers without a health check. The leader would add a canary of its own
+ * choice, although the operator has chosen which routers go first.
+ */
 function refuseUncheckedStage(
   selector: string,
   ids: ReadonlySet<string>,

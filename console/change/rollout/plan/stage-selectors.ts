@@ -1,4 +1,7 @@
-/** Refuses a stage that would include the routers which it is meant to exclude. Pure. */
+/**
+ * Refuses a stage whose selector has a typo in an exclusion, and would therefore include routers that it is meant to exclude.
+ * Pure.
+ */
 
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
@@ -6,7 +9,10 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nearMissesAmong } from '../../reconcile/near-misses.js';
 import type { FleetChange } from './split-stages.js';
 
-/** A slip in any other term only makes its stage smaller. The stages of the cluster's policy are accepted as they are. */
+/**
+ * Only exclusions are checked, because a typo in any other term just makes the stage smaller. The policy's own stages are not
+ * checked.
+ */
 export function stageSlipRefusal({ sizes, after, policy }: Omit<FleetChange, 'routers'>): QuorateError | null {
   const accepted = new Set(policy ? parseStages(policy.stages)?.map(({ text }) => text) : []);
   for (const size of sizes) {
