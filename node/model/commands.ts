@@ -52,7 +52,7 @@ export interface Stamp {
    */
   readonly fleet?: { readonly limit: number; readonly offline: readonly string[] };
   readonly overridesPolicy?: true;
-  /** Set if routers apply the write also outside their windows. Needs the gate `windows`. */
+  /** Set if routers apply the write without waiting for their windows. Needs the gate `windows`. */
   readonly now?: true;
   /** The operator's line for the history. Needs the gate `change-messages`. */
   readonly message?: string | undefined;
@@ -83,7 +83,7 @@ export interface UpdateCommand extends Stamp, Expectation {
   readonly kind: string;
   readonly id: string;
   readonly patch: EntityPatch;
-  /** As in a planned write. Needs the gate `parallel-rollouts`. */
+  /** The config references of a router that the write changes, as in `PlannedWrite`. Needs the gate `parallel-rollouts`. */
   readonly changedConfigs?: readonly string[] | undefined;
 }
 
@@ -138,7 +138,7 @@ export interface PolicyPutCommand {
 /** Begins the bake time of routers that have applied a write in their window. Needs the gate `windows`. */
 export interface PolicyAppliedCommand {
   readonly type: 'policy.applied';
-  /** Each with the index of that write. */
+  /** The routers, each with the index of the write that it has applied. */
   readonly routers: readonly (readonly [router: string, index: number])[];
   readonly at: number;
 }
@@ -208,7 +208,7 @@ export interface ContentPutCommand {
   readonly at: number;
 }
 
-/** Frees a slice of the blocks that nothing needs. */
+/** Frees a bounded number of unused blocks. */
 export interface ContentCollectCommand {
   readonly type: 'content.collect';
   readonly at: number;

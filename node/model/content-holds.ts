@@ -1,6 +1,7 @@
 /**
- * Decides who keeps stored contents: a config what it refers to, an unfinished rollout what it will write, and a change
- * in the journal what its undo would bring back. `contents.ts` ends the last two kinds of holds.
+ * Holds keep stored contents from being freed. A config holds the contents that it refers to, an unfinished rollout holds those
+ * that it will write, and a change in the journal holds those that its undo would restore. `contents.ts` releases the holds of
+ * rollouts and of changes.
  */
 import { referencesOf } from '../../messaging/contents/references.js';
 import type { ContentStore, Hold } from './content-store.js';

@@ -6,7 +6,7 @@ export interface BlockRow {
   readonly type: Block['type'];
   /** The size of this block alone, uncompressed. */
   readonly bytes: number;
-  /** The size of the files below the block, and the number of a folder's entries. */
+  /** `size` is the total size of the files below the block, and `entries` is the number of entries of a folder. */
   readonly size: number;
   readonly entries: number;
   /** The number of references from other blocks and from holds. */
@@ -15,7 +15,7 @@ export interface BlockRow {
   readonly uploadedAt: number;
 }
 
-/** Keeps trees from being freed. */
+/** A hold keeps the trees below its roots from being freed. */
 export interface Hold {
   readonly holder: 'config' | 'rollout' | 'undo';
   /** The id of the config or of the rollout, or the request id of the change. */
@@ -32,7 +32,7 @@ export interface ContentStore {
   /** Adds to the uses of a block, and sets `uploadedAt` to 0. */
   use(hash: string, change: 1 | -1): void;
   delete(hash: string): void;
-  /** The first unused block, by time and hash, that was not uploaded between these times. */
+  /** The first unused block, ordered by upload time and hash, that was not uploaded between `from` and `to`. */
   firstUnused(from: number, to: number): BlockRow | undefined;
 
   hold(holder: Hold['holder'], id: string): Hold | undefined;

@@ -30,10 +30,13 @@ export interface ContentRefusal {
   readonly message: string;
 }
 
-/** How long an upload is kept without a use, by the times in the log. A time far ahead is from a wrong clock. */
+/**
+ * How long an unused upload is kept, measured by the times in the log. An upload time further ahead than this comes from a
+ * wrong clock.
+ */
 export const uploadKeptMs = 3_600_000;
 
-/** The work of one entry in freeing, counted in rows and in pages of 4 KiB. It takes about ten milliseconds. */
+/** How much one log entry may free, counted in rows plus pages of 4 KiB. This takes about ten milliseconds. */
 const collectionSlice = 600;
 
 /** Refuses references whose contents are not stored. */
@@ -72,7 +75,7 @@ export function putBlocks(
   }
   const bytes = added.values().reduce((sum, { row }) => sum + row.bytes, 0);
   if (bytes > 0 && contents.totalBytes() + bytes > bytesMax) {
-    // The client asks again what is missing, because the blocks that were freed may be children of these.
+    // The freed blocks may be children of the uploaded ones, so the client must ask again which blocks are missing.
     if (collect(store, at, bytesMax - bytes))
       return { code: 'overloaded', message: 'room for the contents is being made' };
     return { code: 'contents-full', message: `the contents of the cluster would exceed ${bytesMax / 2 ** 20} MiB` };
@@ -114,8 +117,8 @@ function newRow(
 }
 
 /**
- * The next thing to free: an unused block that is not a recent upload, or else a hold that has lost its purpose.
- * @param needsRoom the oldest undo then loses its contents too, unless it is that of an unfinished rollout
+ * Returns the next item to free: an unused block that is not a recent upload, or else a hold that is no longer needed.
+ * @param needsRoom whether to release the hold of the oldest undo too, unless it belongs to an unfinished rollout
  */
 export function nextToFree(store: Store, at: number, needsRoom = false): BlockRow | Hold | undefined {
   const { contents } = store;
@@ -145,7 +148,7 @@ export function collect(store: Store, at: number, bytesMax = Number.POSITIVE_INF
   return work > 0;
 }
 
-/** Returns the number of the block's children. */
+/** Deletes a block, releases its children, and returns their number. */
 function freeBlock(contents: ContentStore, { hash, type }: BlockRow): number {
   const unpacked = type === 'data' ? undefined : unpackBlock(contents.packed(hash) ?? new Uint8Array());
   invariant(type === 'data' || unpacked?.hash === hash, () => `the stored block ${hash} is damaged`);

@@ -153,7 +153,7 @@ export function waitingWrites(store: Records): PolicyAppliedCommand['routers'] {
   return store.record('waitingRouters', rolloutKey) ?? [];
 }
 
-/** A router that has got a further write since keeps waiting. */
+/** Records that routers have applied their waiting writes. A router that has received a newer write since keeps waiting. */
 export function recordApplied(store: ModelStore, { routers, at }: PolicyAppliedCommand): void {
   const applied = new Map(routers);
   const waiting = waitingWrites(store).filter(([router, index]) => applied.get(router) !== index);

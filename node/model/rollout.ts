@@ -26,8 +26,8 @@ import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';
 
 /**
- * The key of a bucket with one record. In the buckets `rollout` and `rolloutPlan`, it has the rollout that has ended last, or one that
- * has started before the gate `parallel-rollouts`. Any other has its id as its key.
+ * The key for buckets that have a single record. In the buckets `rollout` and `rolloutPlan`, this key holds the rollout that
+ * ended last, or a rollout that started before the gate `parallel-rollouts`. All other rollouts are keyed by their ids.
  */
 export const rolloutKey = 'current';
 
@@ -162,7 +162,7 @@ function remove(store: ModelStore, { id }: StagedRollout): void {
 }
 
 /**
- * The one of these rollouts whose lock is in the way of a write.
+ * Returns the rollout whose lock blocks a write of the entity `key`.
  * @param part the references that the write changes, or null if it changes anything else
  */
 function holderAgainst(
@@ -185,7 +185,7 @@ const lockedBy = ({ startedBy }: StagedRollout, { kind, id }: Pick<Entity, 'kind
   message: `the ${kind} ${id} is part of an unfinished rollout by ${startedBy}`,
 });
 
-/** The leader has validated it. Undefined if it has been freed since. */
+/** Reads the outline of a stored plan, which the leader has already validated. Undefined if it has been freed since. */
 function storedOutline({ contents }: ModelStore, root: string): PlanOutline | undefined {
   const blocks = verifiedBlocks((hash) => contents.packed(hash));
   return contents.row(root) && JSON.parse(readFile(blocks, root).toString());

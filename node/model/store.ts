@@ -265,11 +265,11 @@ export interface RecordTypes {
 }
 
 export interface RolloutLock {
-  /** As in the plan. */
+  /** Whether the plan writes the entity as a shared config. */
   readonly shared: boolean;
   /**
-   * By the id of each rollout that holds the lock: the references that it changes if the entity is a router, or null if it holds
-   * the whole entity. Absent before the gate `parallel-rollouts`.
+   * Maps the id of each rollout that holds the lock to the config references that it changes on the router, or to null if it
+   * locks the whole entity. Absent before the gate `parallel-rollouts`.
    */
   readonly holders?: Readonly<Record<string, readonly string[] | null>>;
 }

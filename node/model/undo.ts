@@ -109,7 +109,7 @@ export function isInverse(row: ChangeRow, { kind, id, before, after, last }: Net
   if (before === null || row.type === 'deleted') return before === null && row.type === 'deleted';
   const restored = contentOf(row.entity);
   if (row.type === 'created' || after === null) return canonicalJson(restored) === canonicalJson(before);
-  // The undo of a rollout leaves the references that another has changed.
+  // The undo of a rollout keeps the config references that another rollout has changed.
   const inverse = { patch: patchBetween(after, before), changedConfigs: changedConfigsBetween(after, before) };
   const expected = patched(restored, patchFor(restored, inverse));
   return canonicalJson(restored) === canonicalJson(expected);

@@ -100,8 +100,8 @@ export function openDatabase(path: string, schema: Schema, options: OpenOptions)
 export const bulkBytesMin = 128 * 1024;
 
 /**
- * Call this before a commit. Small writes repeat a few pages, but every page of bulk data is new, so a checkpoint of the
- * usual size would hold the member for 100 ms.
+ * Makes checkpoints smaller during bulk writes; call it before a commit. Small writes rewrite the same few pages, but every
+ * page of bulk data is new, so a checkpoint of the usual size would block the member for 100 ms.
  */
 export function paceCheckpoints(database: Connection, isBulk: boolean): void {
   if (bulkWriters.has(database) === isBulk) return;

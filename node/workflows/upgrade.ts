@@ -35,7 +35,7 @@ function heard({ actions, target }: Work) {
   return found === undefined || found.ageMs > statusFreshMs ? undefined : found.status;
 }
 
-/** The leader knows the host of a member that has never reported its own. */
+/** Also consults the leader's status, because the leader knows the host of a member that has never reported it. */
 function placeOfTarget({ actions, target }: Work) {
   return placeAmong(
     [target, actions.leadership().leader ?? target].flatMap((id) => actions.status(id)?.status ?? []),

@@ -11,7 +11,7 @@ export interface RequestContext {
   /** The name of the cluster, if the sender overrides the rollout policy. */
   readonly overridePolicy?: string | undefined;
   readonly message?: string | undefined;
-  /** Whether the change does not wait for windows. */
+  /** True if routers apply the change at once, without waiting for their windows. */
   readonly now?: boolean | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
@@ -19,7 +19,7 @@ export interface RequestContext {
   readonly isDeployKey?: boolean | undefined;
   /** The client's own description of where it runs. */
   readonly origin: string | null;
-  /** The client's highest protocol version, if it has said. */
+  /** The client's highest protocol version, if the request states it. */
   readonly protocolMax?: number | undefined;
 }
 

@@ -17,7 +17,7 @@ export const probeSchema = z.object({
   version: z.string(),
   protocol: versionRangeSchema,
   addresses: z.array(z.string()),
-  /** The unusable addresses that it was told to advertise. */
+  /** The addresses that the sender was configured to advertise, but that are unusable. */
   notAdvertised: z.array(z.string()).optional(),
   diskFreeBytes: z.number(),
   /** Median duration of a few small synced writes on the probed controller. */

@@ -1,4 +1,4 @@
-/** Puts the verbs that change the model, a rollout, the policy or a register behind the barrier of the baseline. */
+/** Refuses the verbs that change the model, a rollout, the policy or a register until the baseline of feature gates is raised. */
 
 import type { ApiVerb } from '../../../messaging/wire/schemas/api.js';
 import { readBarrier } from '../../member/callers/requests.js';
@@ -6,7 +6,7 @@ import type { BaselineBarrier } from '../cluster/leader/baseline-barrier.js';
 import type { ApiHandlers } from './dispatch.js';
 import type { Serving } from './verbs/serving.js';
 
-/** A workflow that needs the baseline has a check for it instead, so that its plan shows the refusal. */
+/** Workflows are not listed. A workflow that needs the baseline has its own check, so that its plan shows the refusal. */
 export const verbsBehindBaseline = [
   'content.put',
   'model.create',
@@ -20,7 +20,7 @@ export const verbsBehindBaseline = [
   'rollout.set-policy',
   'key.record',
   'host.record',
-  // Until then, the register may lack the keys that only the tags of routers name.
+  // Before the baseline, the register may lack keys that are recorded only in the tags of routers.
   'key.list',
 ] as const satisfies readonly ApiVerb[];
 
@@ -41,7 +41,7 @@ export function behindBaseline(handlers: ApiHandlers, barrier: BaselineBarrier, 
   return {
     ...handlers,
     ...Object.fromEntries(verbsBehindBaseline.map((verb) => [verb, guarded<never, unknown>(handlers[verb])])),
-    // The poll of a rollout's driver writes its next stage.
+    // A poll with `drives` can write the rollout's next stage, so it counts as a change.
     'rollout.get': (params, context) => (params.drives ? driveRollout : getRollout)(params, context),
   };
 }

@@ -57,7 +57,7 @@ export type LeaderSubject = 'untested' | 'works' | 'denied';
 export interface ApiGuards {
   /** Throws if the requests of this sender must be refused. */
   admit(from: string): void;
-  /** Requests to the leader wait for this. That includes its status, in which commands look for the gates. */
+  /** Requests to the leader wait for this promise. Status requests wait too, because commands read the gates from the status. */
   whenGatesRaised(): Promise<void> | undefined;
 }
 

@@ -93,7 +93,7 @@ async function entityBefore(
     // The row that exceeds a limit is not listed. It shows that more follow.
     if (rows.length > limit || !read.takes(row.entity)) break;
   }
-  // The list of a site skips changes of its configs.
+  // The history of a site omits some changes of its configs, so the next row of a config may not be its previous version.
   const earlierOf = ({ entity }: ChangeRow, place: number) =>
     entity.kind === kind ? rows.slice(place + 1).find((each) => each.entity.kind === kind) : undefined;
   const changes = rows

@@ -1,4 +1,4 @@
-/** Reads past changes from the journal. It is read in steps, so that a long one never blocks the event loop. */
+/** Reads past changes from the journal. It reads in steps, so that a long journal never blocks the event loop. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../../messaging/wire/errors.js';

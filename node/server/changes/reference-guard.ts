@@ -1,4 +1,4 @@
-/** Holds every write on the leader to the rules for references and windows that the state machine cannot judge. */
+/** Checks every write on the leader against the rules for stored files and windows that the state machine cannot check. */
 
 import { referencesOf } from '../../../messaging/contents/references.js';
 import { needsPlainData, plainReaderRefusal } from '../../../messaging/rules/model/plain-readers.js';
@@ -22,7 +22,7 @@ const hasReferences = ({ kind, patch }: PendingWrite): boolean => referencesOf({
 export class ReferenceGuard {
   readonly #model: ModelStore;
   readonly #routers: () => RouterAbilities;
-  /** Two writes that are harmless alone can give a router a reference together. */
+  /** The writes in flight count too, because two writes that are valid separately can together give a router a stored file. */
   readonly #inFlight = new Set<PendingWrite>();
 
   constructor(model: ModelStore, routers: () => RouterAbilities) {
@@ -31,8 +31,8 @@ export class ReferenceGuard {
   }
 
   /**
-   * Judges several writes together, so that they are not cut off halfway.
-   * @param sparesRefused a router that is refused gets nothing, and must not keep a rollout from ending
+   * Checks several writes together, so that a command is not refused after some of its writes.
+   * @param sparesRefused whether to ignore refused routers. They receive no data, and must not keep a rollout from ending.
    */
   refusalOf(given: readonly PendingWrite[], sparesRefused = false): QuorateError | null {
     const model = this.#model;

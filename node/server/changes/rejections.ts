@@ -111,7 +111,7 @@ function isCause(
   // A change of a config's tags brings the same data to the routers again, so undoing it would not help.
   if (entity.kind === 'config' && type === 'updated' && replaced?.spec === undefined) return false;
   const written = positionOfRow(requireMeta(model), row.index);
-  // An undo would not help a router that has not applied the previous version either, nor one that has run this version.
+  // An undo would not help a router that has not applied the previous version either, or that has already run this version.
   const current = group.filter(
     ({ rejection }) =>
       rejection.version === entity.version && rejection.sinceVersion === undefined && !hasRunBefore(rejection),

@@ -1,4 +1,4 @@
-/** Gathers the blocks that the check of a config needs, in short turns. */
+/** Collects the blocks that the schema check of a config needs, and yields to the event loop in between. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { childrenIn, hashesIn, verifiedBlocks } from '../../../messaging/contents/read.js';
 import { mapReferences } from '../../../messaging/contents/references.js';

@@ -48,9 +48,9 @@ export class SchemaChecks {
   #waiting: (Check & { readonly isAlone: boolean })[] = [];
   #idle: NodeJS.Timeout | undefined;
   readonly #contents: () => Pick<ContentStore, 'row' | 'packed'>;
-  /** Checks of data with references take turns, which bounds the memory of their files. */
+  /** Checks of data with stored files run one at a time, which limits the memory used for the files. */
   readonly #withFiles = new SerialQueue();
-  /** Data with references that has passed. A rollout writes the same data several times. */
+  /** Caches the data with stored files that has passed its check, because a rollout writes the same data several times. */
   readonly #passed = boundedCache<string, true>(passedKeptMax);
 
   constructor(contents: () => Pick<ContentStore, 'row' | 'packed'> = () => noContents) {

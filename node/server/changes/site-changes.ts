@@ -1,4 +1,4 @@
-/** The history of a site: the changes of its router, and those of its configs that have given it other data. */
+/** The history of a site: the changes of its router, and the changes of its configs that gave the router other data. */
 import { isDeepStrictEqual } from 'node:util';
 import { configIdsOf, dataOfConfig } from '../../../messaging/wire/kinds/config.js';
 import { type ChangeRow, contentBefore } from '../../model/index.js';

@@ -124,7 +124,7 @@ export class Services {
     const isAdopting = () =>
       storage.model.record('operation', operations.running() ?? '')?.operation.parameters.workflow === 'adopt';
     const lateJoins = new LateJoins(this.#context, { board, operations });
-    // An adoption settles the records of divergences before the routers have left their models.
+    // Record nothing during an adoption, which settles the divergences while routers may still report their old models.
     const mayRecord = () => barrier.isOpen && !isAdopting();
     const lostHistory = new LostHistory(this.#context, { replica, routers, mustWait, mayRecord });
     const succession = new Succession(this.#context, {

@@ -10,12 +10,15 @@ import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/wire
 import { shorterHistory, shorterUndoPlan } from './shortened.js';
 
 /**
- * The smallest `max_payload` that `check nats` accepts, less room for headers. A leaf node on the way may have it, and
- * closes its link for a larger message.
+ * The smallest `max_payload` that `check nats` accepts, less room for headers. A leaf node on the route may have that limit,
+ * and closes its link if a message exceeds it.
  */
 const portableBytesMax = 508 * 1024;
 
-/** A page ends with the item that reaches this size. With the largest config as that item, it is still portable. */
+/**
+ * A page ends with the item that reaches this size. Even if that item is the largest possible config, the page stays within
+ * `portableBytesMax`.
+ */
 export const pageBytesMax = 256 * 1024;
 
 /** Verbs that answer with pages, and the field that holds the items. */

@@ -100,20 +100,20 @@ export function sha256OfFile(path: string): string {
 /** The files that SQLite keeps beside a database. */
 export const sideFiles = ['-wal', '-shm', '-journal'] as const;
 
-/** Takes all access from the group and from others. Only the owner may do that, so a file of another user stays as it is. */
+/** Removes all permissions of the group and of others. Only the owner may do that, so another user's file is left unchanged. */
 function makePrivate(path: string): void {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
   if ((mode & 0o077) !== 0) ignoringErrors(() => chmodSync(path, mode & 0o7700));
 }
 
-/** Creates the file of a database if it is missing. SQLite gives the side files that it creates the mode of that file. */
+/** Creates a database file if it is missing, and makes it private. SQLite creates its side files with the same mode. */
 export function makePrivateDatabase(path: string): void {
   // If the file cannot be created, SQLite reports the cause.
   ignoringErrors(() => closeSync(openSync(path, 'wx', 0o600)));
   for (const suffix of ['', ...sideFiles]) makePrivate(path + suffix);
 }
 
-/** The folder protects the copies of the model in it, which SQLite creates with the usual mode. */
+/** Creates a private folder. SQLite creates copies of the model in it with the default mode, so only the folder protects them. */
 export function makeWorkFolder(folder: string): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   makePrivate(folder);

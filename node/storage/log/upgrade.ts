@@ -1,6 +1,6 @@
 /**
- * Brings a raft.db that an earlier release has written into today's form, when it is opened. Each step can be repeated,
- * changes no entry's contents, and leaves a file that the previous release opens.
+ * Converts a raft.db from an earlier release to the current format when it is opened. Each step is idempotent, changes no
+ * entry's contents, and leaves a file that the previous release can open.
  *
  * - Up to 0.7.0, on some versions of Node, an empty entry got the checksum 0. Those releases also marked a directory as
  *   damaged when they read an empty entry whose checksum was right.
@@ -20,7 +20,7 @@ import { damagedEntriesOf, type LogBounds, selectRows } from './verify-log.js';
 const releasedMark =
   /^Entry (\d+) of the log is damaged: (?:it does not match its checksum|its checksum does not fit)\.$/;
 
-/** The caller provides the transaction. */
+/** Must be called within a transaction. */
 export function upgradeRaftFile(database: Connection, state: StateRows, bounds: LogBounds): void {
   database.exec('DROP TABLE IF EXISTS layout');
   repairEmptyEntries(database, state, bounds);
@@ -60,7 +60,7 @@ export function isFalseMark(database: Connection, bounds: LogBounds, sentence: s
   return row !== undefined && isEmptyRow(row) && damagedAfterUpgrade(database, bounds).length === 0;
 }
 
-/** Stores the right checksums of empty entries, and lifts a false mark. */
+/** Stores the correct checksums of empty entries, and removes the `damaged` mark if it was set in error. */
 function repairEmptyEntries(database: Connection, state: StateRows, bounds: LogBounds): void {
   const replace = database.prepare<EntryRow>(
     'REPLACE INTO entries (idx, term, type, data, crc) VALUES (?, ?, ?, ?, ?)',

@@ -53,7 +53,7 @@ const rules: { readonly [Bucket in RecordBucket]: Rule<RecordTypes[Bucket]> } = 
   predecessor: 'keep',
   // The restore replaces it, if the difference is small. One of an earlier timeline is ignored.
   transition: 'keep',
-  // A settlement outlives its cluster, because routers may report their files again.
+  // Settled divergences are carried into a new cluster, because routers may report their files again.
   divergence: {
     merge: (_held, saved, { isNewCluster }) => [...saved].filter(([, each]) => isNewCluster && !isOpen(each)),
   },

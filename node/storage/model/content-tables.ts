@@ -1,6 +1,6 @@
 /**
- * The contents of files in model.db. The tables are created with the first block, and so behind the gate `contents`.
- * Until then, the file stays readable for the previous release.
+ * The contents of files in model.db. The tables are created with the first block, which needs the gate `contents`. Until then,
+ * the file stays readable for the previous release.
  */
 import { createHash } from 'node:crypto';
 import { unpackBlock } from '../../../messaging/contents/blocks.js';
@@ -137,7 +137,7 @@ function prepare(database: Connection) {
   };
 }
 
-/** The checksum of which blocks are stored and held. Undefined if there are none. */
+/** The checksum over the rows of the blocks and the holds, without the bodies. Undefined if there are no blocks. */
 export function hashContentTables(database: Connection): string | undefined {
   if (!hasContentTables(database) || database.prepare('SELECT 1 FROM blocks').get() === undefined) return undefined;
   return createHash('sha256')

@@ -57,7 +57,8 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
     const undoesSha256 = hashUndoMarks(copy);
     const blocksSha256 = hashContentTables(copy);
     const manifest: SnapshotManifest = {
-      // An earlier release would read the entities without their contents.
+      // A snapshot with blocks needs the new format version, or an earlier release would read the entities without their
+      // contents.
       formatVersion: blocksSha256 === undefined ? 1 : snapshotFormatVersion,
       schemaVersion: schemaVersionOf(copy),
       ...author,

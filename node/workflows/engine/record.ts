@@ -35,7 +35,10 @@ export function newOperation(given: NewOperation): Operation {
   };
 }
 
-/** The stored form has no cause and no other operation. Adding them needs a gate, because the members' records would otherwise differ. */
+/**
+ * Drops `cause` and `operation` from findings before they are stored. Storing them would need a feature gate, because the
+ * members' records would otherwise differ.
+ */
 export const recorded = (findings: readonly Finding[]): Finding[] =>
   findings.map(({ cause: _cause, operation: _operation, ...finding }) => finding);
 

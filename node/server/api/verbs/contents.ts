@@ -11,7 +11,7 @@ import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 
 export function contentVerbs({ storage, clock }: Context, { replica }: Serving) {
-  /** Uploads take turns, so that a member never applies more than one in a batch. */
+  /** Uploads run one at a time, so that a member never applies more than one in a batch. */
   const uploads = new SerialQueue();
 
   return {

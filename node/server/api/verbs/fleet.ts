@@ -22,7 +22,10 @@ import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
 export function routerVerbs({ replica, routerService }: Serving, counter: ReportCounter, history: ConfigHistory) {
-  /** Leaves out the routers of which the leader has no record, and that are disabled or not in the model. */
+  /**
+   * Returns the views of these routers. A router of which the leader has no record is omitted if it is disabled or not in the
+   * model.
+   */
   function viewsOf(ids: readonly string[], after = '', limit = Infinity): readonly RouterView[] {
     const service = routerService();
     const missing = new Set(service.roster.missing());
@@ -133,7 +136,8 @@ export function rolloutVerbs(
     if (given.storedPlan !== undefined) await readBarrier(replica());
     const plan = await givenPlan(context.storage.model, given);
     const guarded = isDeployKey ? (await currentGuard()).plan(plan) : plan;
-    // The guard drops the tags that only an administrator may write, which it cannot do in stored contents.
+    // The guard normally drops the tags that only an administrator may write. It cannot edit a stored plan, so check that plan
+    // instead.
     if (given.storedPlan !== undefined && isDeployKey) deployGuard.checkDriving(plan.writes, true);
     return guarded;
   }

@@ -83,7 +83,10 @@ export function readVerbs(
   } satisfies Partial<ApiHandlers>;
 }
 
-/** A command of 0.12.0 would export a reference as if it were the data. Commands name their origin, and later ones their version. */
+/**
+ * Refuses to send configs with stored files to a 0.12.0 command, which would export a reference as if it were the data. Such a
+ * command is recognised by sending `origin` without `protocolMax`.
+ */
 function refuseIncompleteCopy({ origin, protocolMax }: RequestContext, entities: readonly Entity[]): void {
   const config = origin !== null && protocolMax === undefined && entities.find((each) => referencesOf(each).length > 0);
   if (config)

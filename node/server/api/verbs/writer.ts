@@ -79,7 +79,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
   const messageOf = ({ message }: Pick<RequestContext, 'message'>): string | undefined =>
     message === undefined ? undefined : storedMessage(message);
 
-  /** No router has a window before the gate. */
+  /** `now` is ignored before the gate `windows`, because no router can have a window yet. */
   const isNow = ({ now }: Pick<RequestContext, 'now'>): boolean =>
     now === true && isGateRaised(storage.model, 'windows');
 

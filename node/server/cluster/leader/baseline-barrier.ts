@@ -1,10 +1,10 @@
 /**
- * Refuses changes until the baseline of feature gates is raised, so that no other code outside the state machine asks
- * for a single gate. Every member that replicates understands those features, but the state machine treats an entry
- * differently before their gates: for example, it does not register a key.
+ * Refuses changes until the baseline of feature gates is raised, so that other code outside the state machine need not check
+ * these gates individually. Every replicating member understands the baseline features, but the state machine applies an entry
+ * differently before their gates are raised: for example, it does not register a key.
  *
- * A gate waits for members and operations, so the barrier never stops a change of the members, a recovery, or the end
- * of an operation. Reads, snapshots and routers are served too.
+ * Members and operations can block a gate, so the barrier never stops a membership change, a recovery, or the end of an
+ * operation. Reads, snapshots and routers are also still served.
  */
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../../messaging/util/words.js';

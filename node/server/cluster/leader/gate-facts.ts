@@ -21,7 +21,7 @@ export interface GateFacts {
     /** True if the member may still be rolled back to its previous version. */
     readonly isUpgradePending?: boolean;
   }[];
-  /** The operation that is under way. One that has begun the timeline only has to be verified, so it `endsAtOnce`. */
+  /** The running operation. `endsAtOnce` is set if it has begun the timeline, and only has to be verified. */
   readonly operation?: { readonly id: string; readonly endsAtOnce?: boolean };
 }
 

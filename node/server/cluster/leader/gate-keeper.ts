@@ -32,8 +32,9 @@ const againAfterMs = 5_000;
 export const gateWaitMaxMs = 5_000;
 
 /**
- * The gates that are not raised and that every member understands. A silent member may return with an older version, so
- * it holds back a new gate. It does not hold back the baseline, without which it could not replicate anyway. Pure.
+ * The gates that are not raised and that every member understands. An unreachable member may return with an older version, so
+ * it blocks a new gate. It does not block the baseline, because a member without the baseline features could not replicate
+ * anyway. Pure.
  */
 export function gatesToRaise({ raised, members, operation }: GateFacts): readonly FeatureGate[] {
   if (operation !== undefined || members.length === 0) return [];

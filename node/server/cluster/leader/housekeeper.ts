@@ -1,5 +1,5 @@
 /**
- * Proposes the work that no single entry may do, because it would stall the members, one slice at a time:
+ * Proposes maintenance work in small slices, because doing it in one log entry would stall the members:
  * - Trimming a journal that is far above its size limit, after an upgrade or a very large command. A write trims only
  *   as much as it adds.
  * - Freeing the contents that nothing needs any more.
@@ -46,7 +46,7 @@ export class Housekeeper {
     const { storage, clock } = this.#context;
     if (nextToTrim(storage.model) !== undefined) return { type: 'noop' };
     const at = clock.now();
-    // A cluster that was started from a snapshot has contents before it has the gate.
+    // Check the gate too: a cluster that was started from a snapshot has contents before the gate is raised.
     return nextToFree(storage.model, at) && isGateRaised(storage.model, 'contents')
       ? { type: 'content.collect', at }
       : undefined;

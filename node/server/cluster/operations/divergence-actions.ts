@@ -23,7 +23,7 @@ export function divergenceOfFile(router: string, { reason, history, file }: Kept
   return { kind: reason === 'lost' ? 'lost' : 'reloaded', ...history, routers: [router], file };
 }
 
-/** Commits the findings that add something to the records, and returns all open ones. */
+/** Commits the divergences that add to the stored records, and returns all open divergences. */
 export async function recordDivergences(
   { storage, replica }: Pick<WorkflowSources, 'storage' | 'replica'>,
   found: readonly Divergence[],
@@ -51,8 +51,8 @@ export async function settleDivergences(sources: WorkflowSources): Promise<void>
 }
 
 /**
- * The parts that scoped routers report, unless the record of their history names them. Without a record of its own, such
- * a part would count as late under the next leader.
+ * The lost parts that scoped routers report, if the record of that history does not list the router yet. Each part needs a
+ * record of its own, or the next leader would count it as late.
  */
 function partsReported({ storage, routers }: WorkflowSources): readonly Divergence[] {
   const records = new Map(storage.model.records('divergence').map(({ key, value }) => [key, value]));

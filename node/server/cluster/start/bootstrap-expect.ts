@@ -170,7 +170,7 @@ export class Bootstrapper {
     } catch (error) {
       bootstrapLock.release();
       this.#beginsAlone = false;
-      // A client would repeat the request in silence, although only an operator can free space.
+      // Mark the error as lasting. Otherwise, the client would retry silently, although only an operator can free space.
       throw error instanceof QuorateError && error.code === 'storage-full' ? asLasting(error) : error;
     }
     storage.discardRestore();

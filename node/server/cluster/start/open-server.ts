@@ -21,7 +21,8 @@ export interface ServerTest {
 }
 
 /**
- * A server that has no room for the anonymous client has none for an intruder either, so the controller may start.
+ * Tests whether the NATS server accepts anonymous clients. If it has no free connection for the test, it has none for an
+ * intruder either, so the controller may start.
  * @throws QuorateError `insecure` for an open server that is not allowed
  */
 export async function testServer(test: ServerTest): Promise<boolean | 'unknown'> {
@@ -31,7 +32,10 @@ export async function testServer(test: ServerTest): Promise<boolean | 'unknown'>
   return isOpen;
 }
 
-/** Repeats a test that had no result. @throws QuorateError like `testServer` */
+/**
+ * Repeats an inconclusive test until it has a result.
+ * @throws QuorateError like `testServer`
+ */
 export async function testUntilKnown(test: ServerTest, signal: AbortSignal): Promise<void> {
   const waiting = { timeoutMs: Infinity, everyMs: testEveryMs, signal };
   const isOpen = await pollLast(

@@ -189,7 +189,7 @@ export class Recovery {
       const { code, message } = toQuorateError(error);
       log.error('recovery-failed', outcome, { error: message });
       if (!isRetryable(error)) throw error;
-      // A client would repeat the request in silence, although the cause needs an operator.
+      // Mark the error as lasting. Otherwise, the client would retry silently, although only an operator can remove the cause.
       const cure =
         code === 'storage-full' ? `Free space on the data disk of ${nodeId}` : `Remove that cause on ${nodeId}`;
       const remedy = committed

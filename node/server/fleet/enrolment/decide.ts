@@ -41,7 +41,7 @@ export function decideKey(
   const by = held.find((each) => each.publicKey === request.by);
   const recorded = held.find((each) => each.publicKey === publicKey);
   const earlier = held.filter((each) => isValidKey(each) && each !== recorded);
-  // A key with a scope stays out of the tags. They cannot hold the scope, and a restore registers the keys in them.
+  // A key with a scope is not written to the tags. Tags cannot store the scope, so a restore would register the key without it.
   const shown = (recorded ?? by)?.scope === undefined ? publicKey : null;
   const isShown = shown === null ? by?.kind !== 'token' : entity?.tags[keyTag] === shown;
   const patch = entity === null || isShown ? null : patchOf(entity, shown, earlier, by);

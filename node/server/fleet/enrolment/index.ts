@@ -104,7 +104,7 @@ async function issue(
   // Call the handler only for its read barrier. The function that it returns, which would do the read, is not used.
   await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
   const closed = barrier.refusal();
-  // A router repeats its request after this code.
+  // Use the code `behind`, because a router retries after it.
   if (closed !== undefined) throw new QuorateError('behind', closed.message, { remedy: closed.remedy });
   const entity = storage.model.get('router', router) ?? null;
   const stored = register.heldBy({ role: 'router', name: router });

@@ -50,7 +50,10 @@ export class CommandChanges {
   readonly #replaced = new Set<Written>();
   /** The configs that the command has added to each router. */
   readonly #addedConfigs = new Map<string, readonly string[]>();
-  /** The configs that it has added to each router or taken from it, or all if it has enabled the router. */
+  /**
+   * The configs that the command has added to each router or removed from it; all its configs if the command has enabled the
+   * router.
+   */
   readonly #movedConfigs = new Map<string, readonly string[]>();
   /** The types of the configs that the command has written. */
   readonly #changedTypes = new Set<string>();
@@ -115,7 +118,7 @@ export class CommandChanges {
     return typesOf(changed).some((type) => ignoresType(applied, type));
   }
 
-  /** Whether the command has changed what the router has for one of these types. */
+  /** Whether the command has changed the router's config of one of these types. */
   hasChangedTypes(router: string, types: readonly string[]): boolean {
     const held = configIdsOf(this.#model.get('router', router) ?? { spec: {} });
     const changed = held.filter((id) => this.#written.get(entityKey({ kind: 'config', id }))?.changesSpec);

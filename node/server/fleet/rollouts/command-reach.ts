@@ -8,7 +8,9 @@ import { serviceLimits } from '../routers/index.js';
 export interface Reach {
   /** The routers that the command has written, and those that refer to a config that it has written. */
   readonly routers: ReadonlySet<string>;
-  /** True if it has also written something that any program but an agent may use, such as a service. */
+  /**
+   * True if the command has also written another kind of entity, such as a service. Any router that is not an agent may use it.
+   */
   readonly isOpen: boolean;
 }
 
@@ -19,7 +21,7 @@ export class CommandReach {
   readonly #model: ModelStore;
   /** For each router that was written: the configs that it has gained or lost. */
   readonly #moved = new Map<string, Set<string>>();
-  /** For each config that was written: whether its data was, even if with the same value. */
+  /** For each config that was written: whether the write included its data, even with an unchanged value. */
   readonly #configs = new Map<string, boolean>();
   #hasRows = false;
   #hasOtherKinds = false;
@@ -44,7 +46,7 @@ export class CommandReach {
     } else if (kind !== 'configType') this.#hasOtherKinds = true;
   }
 
-  /** Undefined if the journal no longer has the command, which may then concern every router. */
+  /** The current reach. Undefined if the journal no longer has the command, which may then concern any router. */
   now(): Reach | undefined {
     if (!this.#hasRows) return undefined;
     const atIndex = requireMeta(this.#model).lastChangeIndex;

@@ -88,7 +88,7 @@ export class ConfigHistory {
     );
   }
 
-  /** Gives each write that is not the last of its command the name of that command. */
+  /** Sets `partOf`, the position of the command's last write, on each earlier write of a command. */
   async withCommands(changes: readonly PastChange[]): Promise<PastChange[]> {
     const named: PastChange[] = [];
     await this.#whenRead(
@@ -104,7 +104,10 @@ export class ConfigHistory {
     return named;
   }
 
-  /** Calls `use` for each item in a turn in which the index is complete, and `readMore` has returned false for that item. */
+  /**
+   * Calls `use` for each item once the index is up to date and `readMore` returns false for the item. Yields to the event loop
+   * whenever the budget is used up.
+   */
   async #whenRead<Item>(items: readonly Item[], readMore: (item: Item) => boolean, use: (item: Item) => boolean) {
     let isCaughtUp = false;
     for (const item of items) {

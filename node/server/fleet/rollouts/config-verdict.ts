@@ -1,7 +1,7 @@
 /**
- * Says whether a router runs each of its configs. Every list and comparison takes that from here, and so does the
- * verdict on a command (`command-verdict.ts`). A router without a rejection runs the model at the position that it has applied. Any other
- * router reports the hash of what it runs. Pure.
+ * Decides whether a router runs each of its configs. All lists and comparisons use this, and so does the verdict on a command
+ * (`command-verdict.ts`). A router without a rejection runs the model at the position that it has applied. A router with a
+ * rejection reports the hash of the data that it runs. Pure.
  */
 
 import assert from 'node:assert';
@@ -58,7 +58,7 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
           reached.some((each) => each?.health?.healthy === false) && {
             cause: 'unhealthy' as const,
           }),
-        // Such a program is trusted to read the config with `config()`, but nothing shows that it does.
+        // The router has no handler for this type. It is assumed to read the config with `config()`, but no report proves that.
         ...(program === undefined && applied?.programs.length && { cause: 'no-handler' as const }),
       };
     const rejection = applied?.rejected.find(({ kind, id }) => kind === 'config' && id === given.id);

@@ -1,6 +1,6 @@
 /**
- * Harm counts against the rollout that has changed the ill program. Other rollouts judge the router without that program, but
- * do not pass while the harm lasts. Pure.
+ * Attributes an unhealthy or rejecting program to the rollout that changed it. Other rollouts judge the router without that
+ * program, but their stages do not pass until the program recovers. Pure.
  */
 
 import { activePrograms, type ProgramReport, withoutPrograms } from '../../../../messaging/rules/rollout/programs.js';
@@ -12,12 +12,13 @@ import { conditionsIn, programKeyOf } from './router-state.js';
 /** What another rollout has changed so far. */
 export interface Neighbour {
   readonly rollout: StagedRollout;
-  /** Undefined for a router that it has not reached. */
+  /** The config types that the rollout has changed on a router. Undefined if it has not reached the router. */
   readonly typesOn: (router: string) => ReadonlySet<string> | undefined;
 }
 
 /**
- * `harmed` has the routers whose harm is unresolved, each with the title of the rollout that has done it.
+ * Removes from the reports the programs that other rollouts have harmed. `harmed` maps each router whose harm is unresolved to
+ * the title of the rollout that caused it.
  * @param getsRules whether the judged rollout delivers rules to a router
  */
 export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied' | 'presence'>>(
@@ -31,7 +32,8 @@ export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied
     return before.map((report) => {
       const { id, applied, presence } = report;
       if (!applied?.namesPrograms || (applied.health?.healthy !== false && applied.rejectedCount === 0)) return report;
-      // A rollout of rules may share a program with one of data. The site says which of them came last.
+      // A rollout of rules and a rollout of data may change the same program. `chargedToRules` says whether the rules came
+      // last.
       const hasChanged = (type: string): boolean => {
         const isCharged = applied.chargedToRules?.includes(type) === true;
         if (isCharged && getsRules(id)) return false;
@@ -55,7 +57,10 @@ export function withoutForeignHarm<Report extends Pick<Progress, 'id' | 'applied
   return { reports, harmed };
 }
 
-/** An unfinished rollout may have, and so may one that was undone so recently that its programs are still recovering. */
+/**
+ * Whether `other` may have harmed a program: it is unfinished, or was undone so recently that its programs may still be
+ * recovering.
+ */
 export function mayHaveHarmed(other: StagedRollout, { startedAt, drive }: StagedRollout, at: number): boolean {
   const sinceAt = Math.max(startedAt, at - 2 * (drive?.timeoutMs ?? 0));
   return isUnfinished(other) || (other.state === 'undone' && (other.endedAt ?? 0) > sinceAt);

@@ -1,4 +1,7 @@
-/** Knows what the other rollouts mean for one: whether it may start, whose harm it sees, and whose stage holds its own. */
+/**
+ * Relates a rollout to the other rollouts: whether it may start, which of them may have harmed its routers, and which one
+ * blocks its next stage.
+ */
 
 import { type Footprint, footprintOf, overlapOf } from '../../../../messaging/rules/rollout/overlap.js';
 import { overlapError, tooManyRolloutsError } from '../../../../messaging/rules/rollout/report-verdict.js';
@@ -21,7 +24,7 @@ interface Deps {
 
 export class Neighbours {
   readonly #deps: Deps;
-  /** The plan goes when a rollout ends, so this keeps what it had reached. */
+  /** Remembers the routers and types that each rollout has reached, because its plan is deleted when it ends. */
   readonly #known = new Map<string, Neighbour & Pick<Footprint, 'types'>>();
 
   constructor(deps: Deps) {
@@ -53,7 +56,7 @@ export class Neighbours {
     });
   }
 
-  /** The rollout whose stage must pass before these routers get the change, because `spread` holds across rollouts. */
+  /** The rollout whose stage must pass before these routers get the change, because `spread` applies across rollouts. */
   holderOf(own: StagedRollout, added: readonly string[], policy: PolicyGuard): StagedRollout | undefined {
     const { store, isDriven } = this.#deps;
     const tested = new Map<string, StagedRollout>();

@@ -44,7 +44,7 @@ export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): Ro
   if (judged?.canaries !== undefined) return { type: 'add-canaries', canaries: judged.canaries };
   if (judged?.progress.state === 'passed' && !hasStagePassed(rollout))
     return { type: 'pass', progress: judged.progress };
-  // A client that has sent no `drive` asks for all other steps itself.
+  // Without `drive`, the client requests all other steps itself.
   if (drive === undefined) return { type: 'wait' };
   if (state === 'undoing') return { type: 'undo' };
   if (judged === null) return { type: 'write', stage: Math.max(1, stage) };

@@ -134,7 +134,7 @@ function changesIn(stage: Stage) {
   const stagedFor = stagedRoutersIn(stage);
   const typesOf = (ids: readonly string[], read = model.get) =>
     ids.flatMap((id) => read('config', id) ?? []).map(typeOfConfig);
-  // The tags of a shared config are written with the last stage, but count from the first.
+  // The tags of a shared config are written with the last stage, but take effect from the first stage.
   const unchecked = new Map<string, boolean>();
   const isUncheckedAllowed = (id: string): boolean =>
     cached(unchecked, id, () => {

@@ -31,7 +31,10 @@ export interface JudgedProgram extends ProgramView {
   readonly state: RouterState;
 }
 
-/** A report or a stored rollout may say nothing about programs. The router then counts as one. */
+/**
+ * Splits a router into its programs. If the report or the stored rollout has no details of programs, the router counts as one
+ * program.
+ */
 export function programsOf(
   condition: Condition,
   applied: AppliedReport | undefined,
@@ -48,7 +51,7 @@ export function programsOf(
     rejected: [...rejected],
     rejectedCount: rejected.length,
   });
-  // New rules are a change of the programs whose rules differ, and only those are evidence for them.
+  // New rules change only the programs whose rules differ, so only those programs are evidence for the rules.
   const testing = programsTestingRules(applied);
   const handles = (program: ProgramReport, type: string): boolean =>
     type === rulesType && testing.length > 0 ? testing.includes(program) : program.types.includes(type);
@@ -57,7 +60,7 @@ export function programsOf(
     const key = programKeyOf(program);
     const types = changed.filter((type) => handles(program, type));
     const rejectedFor = faults.rejecting.find(([each]) => each === key)?.slice(1) ?? [];
-    // A program without a check is as ill as its router.
+    // A program without a health check takes the health of its router.
     if (check !== 'present' && health === undefined)
       return types.length + rejected.length === 0
         ? []

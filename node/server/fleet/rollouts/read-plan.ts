@@ -38,7 +38,7 @@ export async function readStoredPlan(
     writes.push(...validate(rolloutPlanSchema.shape.writes, jsonAt(piece), 'invalid-request', 'the plan'));
   }
   const plan = { stages: outline.stages, writes };
-  // The state machine trusts the outline.
+  // Verify the outline here, because the state machine trusts it.
   if (writes.length === 0 || JSON.stringify(outlineOf(plan, outline.pieces)) !== JSON.stringify(outline))
     throw new QuorateError('invalid-request', 'the outline of the plan does not match its writes');
   return plan;

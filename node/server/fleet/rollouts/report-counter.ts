@@ -89,7 +89,7 @@ export class ReportCounter {
     return { position, verdictOf: (router: Progress) => verdictOf(router, position, command) };
   }
 
-  /** The command that wrote `given`, with the position of that write. */
+  /** The reach of the command that wrote `given`, with the position of that write. */
   async reachOf(given: Position): Promise<{ readonly position: Position; readonly reach: CommandReach }> {
     const position = this.#target(given);
     return { position, reach: (await this.#commandAt(position)).reach };
@@ -121,7 +121,7 @@ export class ReportCounter {
     );
   }
 
-  /** The routers that the command does not concern. None if the request names routers, or no command. */
+  /** The routers that the command does not concern. Empty if the request lists routers, or names no command. */
   async #unconcerned(reports: RouterReports, last: Position, params: Params): Promise<ReadonlySet<string>> {
     if (params.routers !== undefined || params.position === undefined || params.allRejections) return new Set();
     const untouched = () =>
@@ -234,7 +234,7 @@ function verdictOf(given: Progress, target: Position, command: CommandChanges | 
     ({ types, waiting }) =>
       waiting && !hasReached(waiting.position, target) && command?.hasChangedTypes(id, types) !== false,
   );
-  // What a program that waits still rejects is earlier data.
+  // If a program waits for its window, its rejection is about earlier data, so ignore it.
   const router = applied && waiting.length > 0 ? { ...given, applied: withoutPrograms(applied, waiting) } : given;
   const reported = command?.verdictOf(router) ?? verdictOnModel(router, target);
   if (waiting.length > 0 && reported.state !== 'rejected' && stateAt(target, router) === 'applied')

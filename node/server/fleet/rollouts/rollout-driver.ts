@@ -54,13 +54,13 @@ export interface DriverDeps {
   readonly storage: { readonly model: ModelStore };
   readonly clock: Clock;
   readonly store: RolloutStore;
-  /** Orders the decisions that depend on other rollouts. */
+  /** Serialises, across all drivers, the decisions that depend on other rollouts. */
   readonly shared: SerialQueue;
   readonly neighbours: Neighbours;
 }
 
 const driversMax = 16;
-/** Well below the time after which a rollout counts as not driven. */
+/** How often a rollout that waits for a window is judged. It is well below the time after which a rollout counts as not driven. */
 const restMs = 4_000;
 const reasonCharactersMax = 2_000;
 
@@ -107,7 +107,7 @@ export class RolloutDriver {
       if (stage > rollout.stage) rollout = await this.#permitted(leading, rollout, stage);
       if (rollout.stage === 0) rollout = await this.#beginReturn(leading, rollout);
       const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
-      // A client that sends no `drive` asks for each stage itself, so no pause holds it.
+      // A client that sends no `drive` requests each stage itself, so `untilStage` is cleared.
       const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
       rollout = await this.#store.update(leading, rollout, {
         drivers,
@@ -176,7 +176,7 @@ export class RolloutDriver {
     });
   }
 
-  /** A rollout can wait for days, and each look at it reads all routers. */
+  /** Whether this tick can be skipped. A rollout can wait days for a window, and each evaluation reads all routers. */
   #mayRest({ waiting }: StagedRollout): boolean {
     const opensInMs = (waiting?.[0]?.until ?? -Infinity) - this.#clock.now();
     return opensInMs > restMs && this.#clock.monotonicMs() - this.#judge.drivenAtMs < restMs;
@@ -196,7 +196,7 @@ export class RolloutDriver {
     return cached(this.#failures, key, () => failuresOfStalled({ ...stalled, rollout }, policy));
   }
 
-  /** Other rollouts may have failed, or succeeded, since this one started. */
+  /** Refreshes the rollout's `failures`, because other rollouts may have failed or succeeded since it started. */
   #withFailures(rollout: StagedRollout): StagedRollout {
     return { ...rollout, failures: failedChanges(this.#storage.model) };
   }
@@ -209,7 +209,10 @@ export class RolloutDriver {
     return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
 
-  /** Takes a step unless another rollout holds it. Only one rollout at a time decides that, and records its new routers. */
+  /**
+   * Takes a step unless another rollout blocks it. The check and the recording of the new routers run for one rollout at a
+   * time.
+   */
   async #takeUnlessHeld(leading: LeaderContext, rollout: StagedRollout, step: RolloutStep): Promise<boolean> {
     const added = this.#routersAddedBy(step, rollout);
     if (added.length === 0) {
@@ -221,7 +224,7 @@ export class RolloutDriver {
         ? this.#deps.neighbours.holderOf(rollout, added, leading.policy)
         : undefined;
       if (holder === undefined) return this.#withRoutersOf(leading, rollout, step);
-      // No command waits for a window.
+      // If the blocking rollout waits for a window, detach this rollout, because a command must not wait that long.
       const drive = holder.waiting && rollout.drive ? { ...rollout.drive, detach: true } : rollout.drive;
       if (holder.title !== rollout.heldBy || drive?.detach !== rollout.drive?.detach)
         await this.#store.update(leading, rollout, { heldBy: holder.title, drive });
@@ -355,7 +358,7 @@ export class RolloutDriver {
     }));
   }
 
-  /** Each end builds on the failures that the one before has left. */
+  /** Ends the rollout. Rollouts end one at a time, because each updates the `failures` that the previous one has stored. */
   #finish(leading: LeaderContext, rollout: StagedRollout, end: () => Partial<StagedRollout>): Promise<StagedRollout> {
     return this.#deps.shared.run(() =>
       this.#store.update(leading, rollout, {

@@ -69,7 +69,10 @@ export class RolloutStore {
     }
   }
 
-  /** Routers that have gone early are in the stage that they joined. @throws QuorateError `not-found` | `behind` */
+  /**
+   * Returns the plan, with each router that was added early moved to the stage that it joined.
+   * @throws QuorateError `not-found` | `behind`
+   */
   planOf({ id, early }: StagedRollout): RolloutPlan {
     const plan = this.#plans.get(id) ?? storedPlanOf(this.#storage.model, id);
     if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);

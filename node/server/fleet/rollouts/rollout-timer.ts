@@ -1,10 +1,10 @@
-/** Lets the leader attend to the rollouts that have no client. A new leader finds all that it needs in the record. */
+/** The timer with which the leader drives the rollouts that have no client. A new leader continues from their stored records. */
 import { isRetryable, toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Context } from '../../context/index.js';
 
 type TimerContext = Pick<Context, 'clock' | 'state' | 'log'>;
 
-/** The work for each rollout, by its id. A slow step of one does not hold up the others. */
+/** The work for each rollout, by its id. A slow step of one rollout does not delay the others. */
 type Jobs = () => Iterable<readonly [id: string, attend: () => Promise<void>]>;
 
 const attendEveryMs = 500;

@@ -76,7 +76,7 @@ function hasEarlierCause(
   const { id, reason, reverted, unverified, step } = rejection;
   // The failing health check keeps it from accepting anything. An agent cannot reload a program that is down.
   if (isSick && (unverified || reverted || step === 'reload')) return true;
-  // A leader of 0.12.0 has recorded the hash of the reason.
+  // A 0.12.0 leader recorded the hash of the reason instead of the cause, so compare both.
   if ([causeOf(rejection), causeIdOf(reason)].some((cause) => rejectedFor.includes(cause))) return true;
   // Configs that a program takes together are refused together, and the message may then read differently.
   return (
@@ -86,7 +86,7 @@ function hasEarlierCause(
   );
 }
 
-/** The reason stands in for the cause if the router sends none, as one of 0.12.0 or a handler of `onApply`. */
+/** Falls back to the hash of the reason if the router sends no `causeId`, as with a 0.12.0 router or an `onApply` handler. */
 const causeOf = ({ causeId, reason }: Rejection): string => causeId ?? causeIdOf(reason);
 
 /** A change can harm routers that do not get it. The record has room for this many of them. */

@@ -35,7 +35,10 @@ interface Evidence {
   /** The untested subjects for which the stage needs evidence, and the routers of later stages that will get them. */
   readonly open: readonly string[];
   readonly users: readonly LaterRouter[];
-  /** The open subjects that a rule without `health` has loaded, and that must not spread on its word. */
+  /**
+   * The untested subjects that only a rule without `health` has loaded. That is not enough evidence to give them to more
+   * routers.
+   */
   readonly unchecked: readonly string[];
 }
 
@@ -49,7 +52,7 @@ export function decideStage(all: StageFacts): StageDecision {
     awaitUndecidedRouters(evidence) ??
     awaitCutOffRouters(facts) ??
     stopRefutedData(facts, evidence) ??
-    // Rule 8: no stage passes beside the harm of another rollout.
+    // Rule 8: no stage passes while another rollout has harmed one of its routers.
     awaitHarmOfOthers(facts) ??
     // Rule 9: a stage waits until each online router has had its window.
     awaitWindows(facts, ({ state }) => state.type === 'waiting') ??
@@ -130,7 +133,9 @@ function awaitWindows(facts: StageFacts, isAwaited: (router: GivenRouter) => boo
   return routers.length > 0 ? { type: 'window', routers, bakesFirst: judged.some(hasChanged) } : undefined;
 }
 
-/** A router that is offline before its window has missed nothing yet, and may still give the evidence that is lacking. */
+/**
+ * Waits for missing evidence. A router that is offline before its window opens is not late, and may still provide the evidence.
+ */
 function awaitEvidence(facts: StageFacts): StageDecision {
   return awaitWindows(facts, ({ waitsOffline }) => waitsOffline === true) ?? waitOrFail(facts);
 }
@@ -159,7 +164,10 @@ function chargeRefusalsOfUnseenData(facts: StageFacts, evidence: Evidence): Stag
   return rejecting.length > 0 ? excuseOrFail(rejecting, facts) : undefined;
 }
 
-/** Fails at once, unless a router with a check may still return or recover. */
+/**
+ * Fails the stage if a subject was tried only without a health check. Waits instead if a router with a check may still return
+ * or recover.
+ */
 function requireHealthCheck(facts: StageFacts, { judged, users, unchecked }: Evidence): StageDecision | undefined {
   if (unchecked.length === 0) return undefined;
   const checkable = new Set([...judged, ...users].flatMap(checksOf));
@@ -227,8 +235,8 @@ function openSubjects(facts: StageFacts, untestedOf: (router: Router) => readonl
 }
 
 /**
- * Ready routers go first, and then those whose troubles are in other programs. Routers without a check go last, to show
- * whether their files change, and only until one of them has loaded new files.
+ * Chooses the next canaries: ready routers first, and then routers whose faults are in other programs. Routers without a health
+ * check are chosen last, to show whether their files change, and only until one of them has loaded new files.
  */
 function nextCanaries(
   { users, open, unchecked }: Evidence,

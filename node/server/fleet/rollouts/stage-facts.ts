@@ -24,7 +24,7 @@ export interface Observation {
   readonly verdictOf: (router: Progress) => RouterVerdict;
   /** For a router of which the leader has no report. */
   readonly mayBeOnline: (router: string) => boolean;
-  /** The routers on which another rollout has harmed its own program, each with the title of that rollout. */
+  /** The routers on which another rollout has harmed a program that it changed, each with the title of that rollout. */
   readonly harmedByOthers?: ReadonlyMap<string, string>;
   readonly nowMs: number;
   /** Milliseconds since 1970, for windows. */
@@ -50,7 +50,8 @@ export function factsOf(
   // Half of the timeout, so that routers with a fault cannot make the stage overdue.
   const hasTime = nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2;
   const nextChance = nextChances(at);
-  // Such a rollout can take days, so nobody knows whether a router that a new leader finds offline has gone with the change.
+  // A rollout with windows can take days, so if a new leader finds a router offline, it cannot know whether the change was the
+  // cause.
   const hasWindows = routers.some(({ windows }) => windows !== undefined);
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
   const expectedOf = ({ id, stage: own, configs }: Participant) =>
@@ -68,7 +69,7 @@ export function factsOf(
     condition: conditionOf(participant.id),
     isHealthy: reports.get(participant.id)?.applied?.health?.healthy,
   });
-  // A rollout that a release before 0.5.0 has stored has no drivers, and only its planned stages.
+  // A rollout stored by a release before 0.5.0 has no `drivers`, and uses only its planned stages.
   const others = rollout.drivers === undefined ? [] : routers.filter((each) => each.stage > stage);
   // Under a policy, only a handler tests a type that the routers of later stages will pass to their handlers.
   const handled = new Set(
@@ -146,7 +147,10 @@ export function factsOf(
   const testsNoRule = (each: Participant): boolean =>
     each.configs.length === 1 && getsRules(each) && !rulesEffect.mayReach(each.types().after);
 
-  /** One for each changed rule. @param among limits them to these programs */
+  /**
+   * Returns one subject for each changed rule.
+   * @param among if given, only the rules of these programs count
+   */
   const ruleSubjectsOf = (participant: Participant, among?: readonly { readonly key: string }[]): readonly string[] =>
     (getsRules(participant) ? rulesEffect.programsFor(participant.types().after) : [])
       .map(programKeyOf)
@@ -161,7 +165,7 @@ export function factsOf(
     if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
     const isSame = ({ type }: { readonly type: string }) =>
       programOf(report.applied, type)?.unchangedTypes.includes(type) === true;
-    // Rules that leave one of their programs as ill as before have shown nothing for it.
+    // New rules are unproven if one of their programs still has the fault that it had before.
     const areRulesUnproven = programs.some((each) => each.types.includes(rulesType) && each.state.type === 'as before');
     const good = programs.filter((each) => each.state.type === 'good');
     const goodTypes = good.flatMap(({ types }) => types);
@@ -308,7 +312,10 @@ function checkedVerdict(
   return { state: 'rejected', final: true, rejection: { kind: 'router', id, version: 1, reason } };
 }
 
-/** A replacement does not write again what its routers were given already, so their reports on that name an earlier write. */
+/**
+ * Derives a router's verdict from its staged configs. A replacement does not rewrite data that its routers already have, so
+ * their reports about that data refer to an earlier write.
+ */
 function verdictOnStagedData(configs: Participant['configs'], applied: Progress['applied']): RouterVerdict | undefined {
   const staged = configs.filter(({ isStaged }) => isStaged);
   const wait = staged.flatMap(({ type }) => programOf(applied, type)?.waiting ?? []);

@@ -114,7 +114,7 @@ export class StageJudge {
     });
     if (drives)
       reports.prompt([...(watch.shouldPrompt(awaited.length, nowMs) ? awaited : []), ...unheard], 'heartbeat');
-    // These routers had the change before it got `--now`.
+    // These routers received the change before the rollout got `--now`, so tell them to stop waiting for their windows.
     const pending = new Set(drives && rollout.now ? awaited : []);
     const hurried = own.reports.filter(({ id, applied }) => pending.has(id) && applied?.window?.waiting);
     const configsOf = new Map(hurried.length > 0 ? participants.routers.map(({ id, configs }) => [id, configs]) : []);

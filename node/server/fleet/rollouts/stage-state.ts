@@ -17,7 +17,10 @@ export interface Router {
   readonly subjects: readonly string[];
   /** By its last report. Undefined without a health check. */
   readonly isHealthy: boolean | undefined;
-  /** The subjects for which it is known to be evidence, unlike an agent's rule without `health`. Default: all. */
+  /**
+   * The subjects for which the router is known to count as evidence. An agent's rule without `health` does not count. Default:
+   * all.
+   */
   readonly checks?: readonly string[];
 }
 
@@ -51,7 +54,7 @@ export interface LaterRouter extends Router {
   readonly presence: 'able' | 'online' | 'unknown' | 'offline';
   /** Those of its subjects whose programs were ready at the start, even if another program was not. */
   readonly readyFor?: readonly string[];
-  /** When it could take the change. */
+  /** The time at which the router's window lets it take the change. */
   readonly opensAt?: number;
 }
 
@@ -63,7 +66,7 @@ export interface StageFacts {
   readonly fleetSize: number;
   /** The routers that have become unhealthy since the start, and are not judged in this stage. */
   readonly illAhead: readonly string[];
-  /** The routers of the stages so far on which another rollout has harmed its own program. */
+  /** The routers of the stages so far on which another rollout has harmed a program that it changed. */
   readonly harmedByOthers?: readonly string[];
   /** The watched routers that have fallen silent without the change, and the number of all watched ones. */
   readonly silent: readonly string[];
@@ -100,7 +103,10 @@ export interface StageFailure {
 
 export type StageDecision =
   | { readonly type: 'wait' }
-  /** Only these routers, which wait for their windows, are left. If others of the stage have changed, the bake time comes first. */
+  /**
+   * The stage waits only for the windows of these routers. If other routers of the stage have the change, their bake time runs
+   * first.
+   */
   | { readonly type: 'window'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
   /** These routers have failed within the tolerance. The stage is decided again without them. */
   | { readonly type: 'excuse'; readonly routers: readonly string[] }

@@ -61,7 +61,7 @@ export class StageWatch {
     return nowMs - this.#progressedAtMs >= promptAfterMs;
   }
 
-  /** The sessions that have ended so far do not count against the stage. */
+  /** Excuses the router's sessions that have ended so far, so that they do not count against the stage. */
   forgive({ ended }: Pick<Progress, 'ended'>): void {
     for (const session of ended) this.#endedBefore.add(session);
   }

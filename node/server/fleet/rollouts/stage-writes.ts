@@ -71,7 +71,7 @@ function endingStages(command: EntityCommand): EntityCommand {
   return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
 }
 
-/** Other changes may be waiting for a window that the rollout has written, so its undo leaves that in place. */
+/** Removes the window from a write of the rollout's undo, because other changes may be waiting for that window. */
 function keepingWindow(command: EntityCommand): EntityCommand | [] {
   if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec?.['window'] === undefined)
     return command;
@@ -225,7 +225,10 @@ export class StageWrites {
     return hasStagedData ? endingStages(command) : command;
   }
 
-  /** A router keeps the references that others have changed during the rollout, and stays disabled if it was revoked. */
+  /**
+   * Adjusts a write, so that a router keeps the config references that others have changed during the rollout, and stays
+   * disabled if it was revoked.
+   */
   #keepingOthers(given: EntityCommand, planned: PlannedWrite | undefined): EntityCommand {
     const { model } = this.#deps;
     if (given.type !== 'update' || given.kind !== 'router' || given.patch.spec === undefined) return given;
@@ -259,7 +262,8 @@ export class StageWrites {
   }
 
   #rulesConfigs(): ReadonlySet<string> {
-    // The plan does not name the types, and reading every shared config would be slow.
+    // Preselect by the key `signature`, because the plan does not name the config types, and reading every shared config would
+    // be slow.
     const signed = this.#plan.writes.filter(
       ({ shared, patch }) => shared && isJsonMap(patch.spec?.['data']) && 'signature' in patch.spec['data'],
     );

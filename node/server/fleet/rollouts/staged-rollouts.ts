@@ -1,6 +1,6 @@
 /**
- * Answers the verbs `rollout.*`, and admits new rollouts beside the unfinished ones. A detached or paused rollout is attended to
- * by a timer. Any other moves only when its command polls, so it stands still as soon as that command is killed.
+ * Answers the verbs `rollout.*`, and admits new rollouts beside the unfinished ones. A timer drives the detached and paused
+ * rollouts. Any other rollout advances only when its command polls, so it stands still as soon as that command is killed.
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -173,7 +173,7 @@ export class StagedRollouts {
     return { ...view, rollout: view.rollout && { ...view.rollout, name, failures: failedChanges(model) } };
   }
 
-  /** The work of the timer. */
+  /** One job for each unfinished rollout, for the timer to run. */
   attendance(leadingAs: (operator: string) => LeaderContext): readonly (readonly [string, () => Promise<void>])[] {
     return this.#store.unfinished().map((each) => [each.id, () => this.#driverOf(each.id).attend(each, leadingAs)]);
   }

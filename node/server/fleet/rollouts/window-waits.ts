@@ -1,6 +1,6 @@
 /**
- * Remembers which routers of a stage wait for their windows. A stage can then last for days, in which shops close, and routers
- * restart or fall ill for reasons of their own.
+ * Remembers which routers of a stage wait for their windows. Such a stage can last for days, during which routers go offline,
+ * restart or become unhealthy for reasons unrelated to the change.
  */
 
 import type { RouterVerdict } from './command-changes.js';
@@ -10,21 +10,22 @@ export interface Sighting {
   readonly isOnline: boolean;
   /** When its window opens by the leader's clock. Undefined if it is open. */
   readonly opensAt: number | undefined;
-  /** Whether the router has had its time to say that it waits. */
+  /** Whether the router has had enough time to report that it is waiting. */
   readonly isLate: boolean;
 }
 
 export class WindowWaits {
   readonly #lastAtMs = new Map<string, number>();
   readonly #waiting = new Set<string>();
-  /** The programs that were ill while their router waited. */
+  /** The programs that were unhealthy while their router waited. */
   readonly #ill = new Set<string>();
   readonly #baked = new Set<string>();
   #hasOpened = false;
 
   /**
-   * A router waits if it says so. While its window is closed, silence means the same. A router that falls silent in its window may
-   * have died of the change, whatever it said last.
+   * Decides whether a router is waiting for its window. It is waiting if it reports so, or if it is silent while its window is
+   * closed. A router that goes offline while its window is open is not waiting, whatever it last reported, because the change
+   * may have crashed it.
    */
   verdictOn(router: string, { verdict, isOnline, opensAt, isLate }: Sighting, nowMs: number): RouterVerdict {
     const isOpen = verdict.state === 'pending' || verdict.state === 'waiting';
@@ -43,7 +44,10 @@ export class WindowWaits {
     return this.#lastAtMs.get(router) ?? -Infinity;
   }
 
-  /** Whether the router has had its bake time while the stage waited. After a restart, its report does not show that at once. */
+  /**
+   * Whether the router has completed its bake time while the stage waited. This is remembered, because the router's report does
+   * not show it right after a restart.
+   */
   hasBaked(router: string, isSeenSo: boolean): boolean {
     if (isSeenSo) this.#baked.add(router);
     return this.#baked.has(router);
@@ -56,10 +60,10 @@ export class WindowWaits {
     return hasOpened;
   }
 
-  /** Whether a program's illness began before its router took the change. */
+  /** Whether the program was already unhealthy before its router took the change. */
   wasIllBefore(program: string, verdict: RouterVerdict, isHealthy: boolean | undefined): boolean {
     if (verdict.state === 'waiting' && isHealthy) this.#ill.delete(program);
-    // An ill program does not wait, and only its rejection shows that it was ill before.
+    // An unhealthy program does not wait for the window, so only its `unverified` rejection shows that it was unhealthy before.
     const isUnverified = verdict.state === 'rejected' && verdict.rejection.unverified === true;
     if (isHealthy === false && (verdict.state === 'waiting' || isUnverified)) this.#ill.add(program);
     return this.#ill.has(program);

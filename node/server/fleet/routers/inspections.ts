@@ -17,7 +17,7 @@ interface Waiting {
   readonly resolve: (inspection: Inspection | undefined) => void;
 }
 
-/** Quotes within JSON strings are escaped, so only a key can match. */
+/** Recognises an inspection without parsing it. Quotes within JSON strings are escaped, so only a key can match. */
 export const isInspection = (message: Msg): boolean => /"inspection"\s*:/.test(message.string());
 
 /** Why this router cannot be asked; undefined if it can. */
@@ -39,7 +39,10 @@ export class RouterInspections {
     this.#tell = tell;
   }
 
-  /** Undefined if no answer arrives in time. @param by the operator, for the agent's log */
+  /**
+   * Requests an inspection. Returns undefined if no answer arrives in time.
+   * @param by the operator, for the agent's log
+   */
   async ask(router: string, by: string): Promise<Inspection | undefined> {
     const request = ++this.#requests;
     const { promise, resolve } = Promise.withResolvers<Inspection | undefined>();
@@ -52,7 +55,7 @@ export class RouterInspections {
     });
   }
 
-  /** An answer also serves the earlier requests to its router. */
+  /** Resolves the request that the message answers, and all earlier requests to the same router. */
   receive(message: Msg): void {
     if (this.#waiting.size === 0) return;
     const answer = validate(routerInspectionSchema, parseJson(message), 'invalid-request', 'the inspection');

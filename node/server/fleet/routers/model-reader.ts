@@ -44,7 +44,7 @@ export interface RouterModelReader {
 export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previousIndex'> {
   readonly requestId: string;
   readonly undoes?: string | undefined;
-  /** Whether its command does not wait for windows. */
+  /** Whether the change was made with `--now`, so that it does not wait for windows. */
   readonly isNow?: () => boolean;
   /** The entity before the change. Null if it did not exist, and undefined if its earlier state is unknown. */
   readonly before: Content | null | undefined;

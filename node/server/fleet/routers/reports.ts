@@ -151,7 +151,10 @@ export class RouterReports {
     return Object.fromEntries(enabled.take(namedInMetricsMax).map(([id, forMs]) => [id, Math.round(forMs / 1_000)]));
   }
 
-  /** Asks those of the online routers that reject a change, have drifted, wait or are unhealthy agents, and returns their ids. */
+  /**
+   * Sends a retry to each of these online routers that rejects a change, has drifted, waits for its window or is an unhealthy
+   * agent. Returns their ids.
+   */
   retry(routers: readonly string[]): string[] {
     const asked = [...new Set(routers)].filter((id) => {
       const applied = this.#options.presence.appliedOf(id);
@@ -161,7 +164,7 @@ export class RouterReports {
     return asked;
   }
 
-  /** Ends the wait of a router for its window. */
+  /** Tells a router to apply its changes of these types without waiting for its window. */
   hurry(router: string, types: readonly string[]): void {
     this.#options.tell(router, { v: protocolVersion, what: 'now', types: [...types] });
   }

@@ -1,4 +1,7 @@
-/** Tells a router whether its configs come from an undo. It need not obey an automatic one if they fail. The answer also says whether the change has `--now`. */
+/**
+ * Tells a router whether its configs come from an undo, and whether the change was made with `--now`. A router need not obey an
+ * automatic undo if the restored configs fail.
+ */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';

@@ -5,7 +5,7 @@ import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { FleetViews } from './presence/fleet-views.js';
 
-/** The status is made every second, so a verdict is kept for a while, and each status renews only some. */
+/** The status is built every second, so verdicts are cached, and each status recomputes at most `renewedMax` of them. */
 const keptMs = 5_000;
 const renewedMax = 100;
 

@@ -73,7 +73,10 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
   return facts.plainOnlyRefusal ?? null;
 }
 
-/** For a router that cannot fetch contents: the refusal if one of its configs has a reference. It then keeps what it runs. */
+/**
+ * Returns the refusal for a router that cannot fetch contents, if one of its configs refers to a stored file. A refused router
+ * keeps running its current configs.
+ */
 export function refusalAsPlainOnly(router: string, model: RouterReader): WireError | null {
   const config = configWithReferences(model.entity('router', router) ?? { spec: {} }, (id) =>
     model.entity('config', id),

@@ -58,7 +58,10 @@ export class FleetViews {
     });
   }
 
-  /** The routers that would be named if they had a window. */
+  /**
+   * The routers that might miss a window if they had one: those that are offline, do not support windows, lack the time zone,
+   * or have a wrong clock.
+   */
   *windowSuspects(nowMs: number): Generator<WindowKeeper & { readonly id: string; readonly offlineForMs?: number }> {
     for (const seen of this.#parts.routers.values()) {
       const { id, online, heardAt, refused, applied } = seen;

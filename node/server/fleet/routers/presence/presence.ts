@@ -391,7 +391,7 @@ export class Presence {
     return Boolean(this.refusalOf(router));
   }
 
-  /** The routers that are refused until their configs are plain. */
+  /** The routers that are refused until their configs no longer refer to stored files. */
   awaitingPlainData(): readonly string[] {
     return [...this.#awaitingPlainData].filter((seen) => this.#routers.get(seen.id) === seen).map(({ id }) => id);
   }

@@ -33,7 +33,7 @@ export interface Seen {
   incarnation: number;
   version: string;
   protocolVersion: number | null;
-  /** The router's own highest version. Absent if it has not said. */
+  /** The router's highest protocol version. Absent if the router has not sent it. */
   protocolMax?: number | undefined;
   controller: string | null;
   scope: 'whole' | 'own';
@@ -128,7 +128,10 @@ export interface ReportedModel {
   readonly generation: number;
 }
 
-/** Whether the router has connected with a version that cannot fetch contents. One that has only been named has no `version`. */
+/**
+ * Whether the router has connected with a version that cannot fetch contents. A router that is known only by its id has an
+ * empty `version`.
+ */
 export const isPlainOnly = ({ protocolMax, version }: Pick<Seen, 'protocolMax' | 'version'>): boolean =>
   protocolMax === undefined ? version !== '' : protocolMax < contentsVersion;
 

@@ -1,6 +1,6 @@
 /**
- * Serves the contents of a router's own configs. A request names a root that one of them refers to, and the way from
- * there to each block, so knowing a hash grants nothing.
+ * Serves the contents of a router's own configs. A request names a root to which one of those configs refers, and the path from
+ * that root to each block. Knowing a block's hash therefore grants no access to it.
  */
 import { encodeBlocksAnswer } from '../../../../../messaging/contents/blocks-answer.js';
 import { childrenIn, verifiedBlocks } from '../../../../../messaging/contents/read.js';
@@ -30,7 +30,10 @@ export class SharedBlocks {
     return config !== undefined && rootsIn([config.spec['data'], dataOfConfig(config, router)]).includes(root);
   }
 
-  /** Has at least one block. @throws QuorateError `not-found` | `contents-missing` */
+  /**
+   * Returns as many of the requested blocks as fit, but at least one.
+   * @throws QuorateError `not-found` | `contents-missing`
+   */
   answer(router: string, question: BlocksQuestion, bytesMax = Infinity): Uint8Array {
     if (!this.mayRead(router, question))
       throw new QuorateError('not-found', `no config ${question.config} of the router refers to these contents`);
