@@ -8,7 +8,7 @@ import type { EnrolmentToken } from './enrolment/token.js';
 import type { Deployment, Identity, ManagedRole } from './folder/deployment.js';
 import type { AuthStore, NewDeployment } from './folder/store.js';
 
-/** What a new key of a router may read. Without it, `nextScope` decides. */
+/** How much of the model a new router key may read. If undefined, `nextScope` decides. */
 export type WantedScope = 'whole' | 'own' | undefined;
 
 export interface Who extends Pick<Identity, 'name' | 'access' | 'deploy'> {

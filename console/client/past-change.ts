@@ -16,7 +16,7 @@ export async function readPastChange(
   return earlier?.before ? { ...page, changes: [{ ...change, before: earlier.before, tooLarge: undefined }] } : page;
 }
 
-/** The further parameters of a list of changes for an operator. */
+/** The extra `model.history` parameters for a list of changes that is shown to an operator. */
 export const listingOf = (kind: string | undefined) =>
   kind === 'router' ? { named: true, withConfigs: true } : kind === 'config' ? { named: true } : {};
 

@@ -44,13 +44,16 @@ export async function settledRouters(client: ApiClient): Promise<readonly Router
   if (!(await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })))
     throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
   const routers = await allRouters(client);
-  // Whether a rule of an older agent has a check shows only together with what it runs.
+  // For an older agent, only the verdicts on its configs show whether a rule has a health check.
   const isUndecided = (view: RouterView): boolean =>
     view.online && reportOf(view)?.isAgent === true && reportOf(view)?.programs[0]?.check === 'unknown';
   return routers.some(isUndecided) ? allRouters(client, { verdicts: true }) : routers;
 }
 
-/** The routers with a valid key or token. Without the permission to read the register, only their tags can tell. */
+/**
+ * The routers with a valid key or token. Empty if NATS does not permit reading the register; the caller then has only the
+ * routers' tags.
+ */
 export async function enrolledRouters(client: ApiClient): Promise<ReadonlySet<string>> {
   const entries = await listKeys(client).catch(ignoring('nats-refused'));
   return new Set(
@@ -58,7 +61,9 @@ export async function enrolledRouters(client: ApiClient): Promise<ReadonlySet<st
   );
 }
 
-/** The leader waits for the site, so the request must not be repeated meanwhile. */
+/**
+ * Requests an inspection in one long attempt, because the leader waits for the agent, and a retry meanwhile would ask it again.
+ */
 export function inspectRouter(client: Pick<ApiClient, 'request'>, router: string, signal?: AbortSignal) {
   const attemptMs = 1.5 * inspectionTimes.timeoutMs;
   return client.request('routers.inspect', { router }, { attemptMs, timeoutMs: attemptMs, signal });

@@ -19,14 +19,17 @@ export function* exportedBlocks(entities: readonly Holder[]): Generator<string> 
     yield Buffer.from(packedBlock(hash)).toString('base64');
 }
 
-/** Reads the key `contents` of a document of an export. Returns whether the document has nothing else. */
+/**
+ * Adds the blocks under the key `contents` of an export's document to the known blocks. Returns whether the document has no
+ * other key.
+ */
 export function takeExportedBlocks(document: unknown): boolean {
   if (!isJsonMap(document) || !Array.isArray(document['contents'])) return false;
   for (const block of document['contents']) if (typeof block === 'string') addPacked(Buffer.from(block, 'base64'));
   return Object.keys(document).length === 1;
 }
 
-/** Takes the blocks of these trees, as far as the source has them. */
+/** Adds the blocks of these trees to the known blocks, skipping those that the source lacks. */
 export function takeBlocks(source: PackedBlocks, roots: readonly string[]): void {
   const childrenAt = (hash: string): readonly string[] => {
     const packed = isKnown(hash) ? undefined : source(hash);
@@ -36,7 +39,10 @@ export function takeBlocks(source: PackedBlocks, roots: readonly string[]): void
   Array.from(hashesIn(childrenAt, roots));
 }
 
-/** Takes what the routers have saved beside these files. One router may have the rest of what another has in part. */
+/**
+ * Adds the blocks from the routers' pack files next to these files. The packs are combined, because each may have only part of
+ * a tree.
+ */
 export function takeSavedBlocks(files: readonly string[], entities: Iterable<Holder>): void {
   const roots = rootsOfEntities(entities);
   if (roots.length === 0) return;

@@ -1,4 +1,4 @@
-/** Fetches the blocks that this process lacks. Those of the files that it has read are never fetched. */
+/** Fetches from the cluster the blocks that this process lacks. Blocks that it has read from local files are never fetched. */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { type FileEntry, isFileEntry } from '../../messaging/contents/blocks.js';
@@ -44,11 +44,11 @@ export async function loadAllFiles(client: Client, value: unknown): Promise<void
   );
 }
 
-/** The limits of what is fetched only to be shown, for each change. */
+/** Limits, per change, on the files that are fetched only for display. */
 const shownFilesMax = 50;
 const shownBytesMax = 2 ** 20;
 
-/** Fetches the lists of the folders, and the files of all that is small enough for a screen. */
+/** Fetches the listings of all folders, and the contents of the files and folders that are small enough to display. */
 export async function loadSmallFiles(client: Client, value: unknown): Promise<void> {
   await loadChanges(client, [[value, value]]);
   const small = referencesIn(value).filter(
@@ -61,8 +61,8 @@ export async function loadSmallFiles(client: Client, value: unknown): Promise<vo
 }
 
 /**
- * Fetches what is needed to show changes: the lists of their folders, and the files that only one side has.
- * @param isWhole also fetches each folder that is as small as plain data
+ * Fetches the data needed to show changes: the listings of their folders, and the files that only one side has.
+ * @param isWhole whether to also fetch each folder that is small enough to be plain data
  */
 export async function loadChanges(
   client: Client,

@@ -1,4 +1,4 @@
-/** Turns a change of references into a change of the files that differ, so that showing it costs only the difference. */
+/** Converts a change of references into a change of the files that differ, so that unchanged files need not be read. */
 
 import { isFileEntry } from '../../messaging/contents/blocks.js';
 import { isSameContent, referenceTo } from '../../messaging/contents/compare.js';
@@ -16,7 +16,7 @@ import { knownEntries, sizeText, summaryOf } from './views.js';
 type Sides = readonly [before: unknown, after: unknown];
 type Entry = NonNullable<ReturnType<typeof knownEntries>>[number];
 
-/** Up to this many files that a change adds to a folder or removes from it are shown with their texts. */
+/** If a change adds or removes at most this many files of a folder, their texts are shown. */
 const textsMax = 10;
 
 /** @param hasAllTexts also shows the texts of new and removed files, as far as plain data could hold them */
@@ -59,7 +59,7 @@ function sidesOf(sides: Sides, hasAllTexts: boolean): Sides {
 
 const isLoaded = (side: unknown): boolean => isComplete(asReference(side)?.root ?? '');
 
-/** Two files that are only described must not look the same. */
+/** Marks the second side as changed if two different files have the same description. */
 const distinct = ([before, after]: Sides): Sides =>
   before === after && typeof after === 'string' ? [before, after.replace(/\)$/, ', changed)')] : [before, after];
 
@@ -99,7 +99,7 @@ function entryText(entry: Entry, hasText: boolean): string {
   return entry.type === 'link' ? `(a link to ${entry.target})` : '(an empty folder)';
 }
 
-/** Replaces the change of each folder that an earlier config has had too, so that a plan shows it once. */
+/** Abbreviates a folder's change if it was already shown for an earlier config, so that a plan shows it only once. */
 export function withoutRepeatedFolders(change: FieldChange, config: string, firstOf: Map<string, string>): FieldChange {
   const strip = (before: unknown, after: unknown): Sides => {
     const folder = asReference(after);

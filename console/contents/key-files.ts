@@ -11,7 +11,7 @@ import { knownEntries } from './views.js';
 
 const textsWithKeys = new Map<string, readonly string[]>();
 
-/** A key in DER is given in Base64, in which the checks recognise it. */
+/** Returns the file's text if it contains a private key. A DER key is returned as Base64, the form that the checks recognise. */
 function keyTextsOf(root: string): readonly string[] {
   if (!isComplete(root)) return [];
   return cached(textsWithKeys, root, () => {
@@ -21,7 +21,10 @@ function keyTextsOf(root: string): readonly string[] {
   });
 }
 
-/** Replaces each reference with the texts of those of its known files that have a key. */
+/**
+ * Replaces each reference with the texts of its files that contain a private key. Files that have not been read or fetched are
+ * skipped.
+ */
 export function withKeyFiles(value: unknown): unknown {
   return mapReferences(value, ({ type, root }) => {
     if (type === 'file') return keyTextsOf(root);

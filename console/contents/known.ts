@@ -8,7 +8,7 @@ import type { Blocks } from '../../messaging/contents/read.js';
 import { rootsIn } from '../../messaging/contents/references.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 
-/** A block is kept in the form in which it came. One with children is also kept decoded. */
+/** A block is kept in the form in which it arrived, encoded or packed. A block with children is also kept decoded. */
 interface Known {
   readonly encoded?: Uint8Array;
   readonly packed?: Uint8Array;
@@ -18,7 +18,7 @@ interface Known {
 }
 
 const known = new Map<string, Known>();
-/** The blocks that are known with all the blocks below them. */
+/** The hashes of the blocks whose whole subtree is known. */
 const complete = new Set<string>();
 
 const nodeOf = (block: Block | undefined) => (block?.type === 'data' ? undefined : block);
@@ -27,7 +27,7 @@ export const addBlock: BlockSink = (hash, encoded) => {
   if (!known.has(hash)) known.set(hash, { encoded, bytes: encoded.length, node: nodeOf(decodeBlock(encoded)) });
 };
 
-/** Returns the hash of the block, or undefined if the bytes are no block. */
+/** Adds a packed block, and returns its hash. Returns undefined if the bytes are not a valid block. */
 export function addPacked(packed: Uint8Array): string | undefined {
   const found = unpackBlock(packed);
   if (found !== undefined && !known.has(found.hash))

@@ -5,7 +5,7 @@ import { loadChanges } from './download.js';
 
 type Client = Pick<ApiClient, 'request'>;
 
-/** Staged data is compared with the stable data, which the other side has. */
+/** The pairs of values to compare for a change of a config. Staged data is compared with the stable data. */
 function sidesOf({ before, entity }: PastChange): readonly (readonly [unknown, unknown])[] {
   if (entity.kind !== 'config') return [];
   const [was, is] = [before?.spec ?? {}, entity.spec];

@@ -5,6 +5,7 @@ import { type FolderEntry, isFileEntry } from '../../messaging/contents/blocks.j
 import { buildFile, buildFolder } from '../../messaging/contents/build.js';
 import { isSameContent } from '../../messaging/contents/compare.js';
 import { expandData, programView } from '../../messaging/contents/expand.js';
+import { caseCollision, namesProblem } from '../../messaging/contents/file-names.js';
 import { followLinks } from '../../messaging/contents/links.js';
 import { readFolder } from '../../messaging/contents/read.js';
 import { asReference, hasReferences, mapReferences, referenceValue } from '../../messaging/contents/references.js';
@@ -14,13 +15,12 @@ import { formatCount } from '../../messaging/util/words.js';
 import { QuorateError } from '../../messaging/wire/errors.js';
 import { dataBytesMax, isJsonMap } from '../../messaging/wire/kinds/document.js';
 import { bytesOf } from './download.js';
-import { caseCollision, namesProblem } from '../../messaging/contents/file-names.js';
 import { addBlock, knownBlocks } from './known.js';
 import { knownEntries } from './views.js';
 
-/** A text up to this size stays in the data. */
+/** A text up to this size is stored inline in the config's data. */
 export const inlineBytesMax = 8 * 1024;
-/** The number of files, and of the names in a path, that an agent of 0.12.0 accepts. */
+/** The maximum number of files, and the maximum depth of a path, that a 0.12.0 agent accepts. */
 const plainFilesMax = 1_000;
 const plainDepthMax = 8;
 
@@ -37,9 +37,10 @@ function bytesIn(value: unknown): Buffer | undefined {
 }
 
 /**
- * Stores the files that `model get` or an editor has written out. They become a reference where the config has one, and
- * wherever plain data could not hold them. Executable bits and empty subfolders do not show as text, and are kept.
- * @param held the data that the model holds, whose lists have been fetched
+ * Converts the files that `model get` or an editor has written inline back into references. A value becomes a reference where
+ * the stored config has one, and wherever plain data could not hold it. Executable bits and empty subfolders do not appear in
+ * the text, so they are kept from the stored config.
+ * @param held the stored data, whose folder listings must have been fetched
  */
 export function withReferences(data: unknown, held: unknown): unknown {
   const stored = asReference(held);
@@ -101,7 +102,7 @@ const isSameFiles = (one: readonly FolderEntry[], other: readonly FolderEntry[])
     ...([one, other].map((all) => new Map(all.map((each) => [each.path, each]))) as [unknown, unknown]),
   );
 
-/** Data that the model already holds in another form is not written again. */
+/** Returns the stored data if it has the same content in another form, so that it is not written again. */
 export const asHeld = (data: unknown, held: unknown): unknown =>
   hasReferences([data, held]) && isSameContent(data, held) ? held : data;
 

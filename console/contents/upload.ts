@@ -14,7 +14,10 @@ export interface UploadOptions {
   readonly onProgress?: (done: number, total: number) => void;
 }
 
-/** To make room, the cluster may free blocks that it has just reported as stored. */
+/**
+ * Maximum number of upload rounds. Several may be needed, because the cluster may free blocks that it has just reported as
+ * stored.
+ */
 const roundsMax = 5;
 
 /** Returns those of the hashes that the cluster lacks. */
@@ -27,7 +30,10 @@ export async function missingAmong(client: Client, hashes: readonly string[]): P
   return missing;
 }
 
-/** Ends when the cluster has all of these trees. @throws QuorateError `contents-missing` | `contents-full` */
+/**
+ * Uploads blocks until the cluster has all of these trees.
+ * @throws QuorateError `contents-missing` | `contents-full`
+ */
 export async function upload(client: Client, roots: readonly string[], options: UploadOptions = {}): Promise<void> {
   for (let round = 1; ; round += 1) {
     const missing = await missingBelow(client, roots);
@@ -55,7 +61,10 @@ export async function upload(client: Client, roots: readonly string[], options: 
   }
 }
 
-/** A stored block has all the blocks below it, so only the children of missing ones are asked for. */
+/**
+ * Finds the blocks that the cluster lacks. A stored block implies its whole subtree, so only the children of missing blocks are
+ * checked.
+ */
 async function missingBelow(client: Client, roots: readonly string[]): Promise<ReadonlySet<string>> {
   const [asked, missing] = [new Set<string>(), new Set<string>()];
   for (let level = [...new Set(roots)]; level.length > 0;) {
@@ -85,10 +94,13 @@ async function send(client: Client, hashes: readonly string[], { signal, onProgr
   await sending;
 }
 
-/** The time for one request. It is enough for 50 kbit/s. */
+/** The timeout of one request. It is enough for a link of 50 kbit/s. */
 const slowLinkMs = 60_000;
 
-/** A member updates a row for each child, at a random place of its index. Only a single block may have more. */
+/**
+ * Maximum number of children of the blocks in one request, because each child costs a member a random index update. A request
+ * with a single block may exceed it.
+ */
 const childrenPerRequest = 256;
 
 function* requestsOf(hashes: readonly string[]): Generator<{ readonly blocks: string[]; readonly bytes: number }> {

@@ -1,4 +1,4 @@
-/** Shows the files of a config in place of its references. What has not been fetched is described instead. */
+/** Shows the files of a config in place of its references. A file that has not been fetched is shown as a short description. */
 import { type FolderEntry, isFileEntry } from '../../messaging/contents/blocks.js';
 import { expandData, type FileView, programView } from '../../messaging/contents/expand.js';
 import { readFolder } from '../../messaging/contents/read.js';
@@ -12,7 +12,7 @@ import { hasAllFiles, isComplete, knownBlocks } from './known.js';
 /** An editor shows each link as a link, so that a file appears only once. */
 export const editView: FileView = { ...programView, entries: (entries) => entries };
 
-/** Undefined if the list has not been fetched. */
+/** The entries of a stored folder. Undefined if its listing has not been fetched. */
 export const knownEntries = (root: string): readonly FolderEntry[] | undefined =>
   tryOr(() => readFolder(knownBlocks, root), undefined);
 
@@ -24,7 +24,7 @@ export function summaryOf({ type, root }: ContentReference): string {
   return entries === undefined ? `(a stored ${type})` : `(${plural(entries.length, 'file')})`;
 }
 
-/** Many configs may share one folder. */
+/** Caches expanded references, because many configs may share one folder. */
 const expansions = boundedCache<string, NonNullable<unknown>>(16);
 
 /** The value with its files, as a program sees them. */
@@ -43,7 +43,7 @@ export function withFiles<Value>(value: Value): Value {
   }) as Value;
 }
 
-/** The value for an editor. A reference whose files are missing stays, so that the edit keeps them. */
+/** The value for an editor. A reference whose files are missing is not expanded, so that the edit keeps them. */
 export function withEditableFiles<Value>(value: Value): Value {
   return mapReferences(value, (reference) => {
     const stored = referenceValue(reference);

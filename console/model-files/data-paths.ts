@@ -7,7 +7,7 @@ const childOf = (parent: unknown, key: string): unknown =>
 
 export const valueAt = (data: unknown, path: DataPath): unknown => path.reduce(childOf, data);
 
-/** The values at a path, in which an index stands for every item, because items move when a list is edited. */
+/** The values at a path in each version. A list index matches every item of the list, because items move when a list is edited. */
 export function valuesLike(versions: readonly unknown[], path: DataPath): readonly unknown[] {
   return path.reduce(
     (values, key) => values.flatMap((each) => (Array.isArray(each) ? each : [childOf(each, key)])),
@@ -17,7 +17,7 @@ export function valuesLike(versions: readonly unknown[], path: DataPath): readon
 
 /** Returns a copy with other values at these paths, which must exist. */
 export function withValues(data: unknown, values: Iterable<readonly [DataPath, unknown]>): unknown {
-  // Unlike `structuredClone`, this separates the values that an alias has shared.
+  // Unlike `structuredClone`, this makes separate copies of the values that a YAML alias shares.
   const copy = JSON.parse(JSON.stringify({ data }));
   for (const [path, value] of values) {
     const whole = ['data', ...path];

@@ -70,7 +70,7 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
       return parsed(kind, patch.spec ?? {}, 'parsePatch');
     },
     checkData({ name, spec: { schema } }, data, stored) {
-      // Files that only the cluster has are left to the leader.
+      // If this process lacks some of the files, only the leader validates the data.
       if (!isJsonMap(schema) || !hasAllFiles(data)) return;
       const files = expandData(data, knownBlocks, schemaView, (path) => readsTexts(schema, path));
       const problem = schemas?.checkData(schema, files, stored);

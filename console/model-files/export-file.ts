@@ -21,7 +21,10 @@ import { repeatedJsonKey } from './typed-json.js';
 import { tableOf } from './write-table.js';
 
 export const exportFormat = 'quorate-export';
-/** Version 2 has references, and their blocks after the entities. A model without any is written as version 1. */
+/**
+ * Version 2 adds references to stored files, whose blocks follow the entities. A model without references is written as version
+ * 1.
+ */
 export const exportFormatVersion = 2;
 
 const headSchema = z.object({

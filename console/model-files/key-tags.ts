@@ -32,7 +32,10 @@ export const selectorTag = 'quorate.routers';
 export const isSelectorTag = (tag: string): boolean => /^quorate\.routers(?:\.\d+)?$/.test(tag);
 const selectorTagAt = (at: number): string => (at === 0 ? selectorTag : `${selectorTag}.${at + 1}`);
 
-/** A part ends neither within a character nor beside a space, which a table would drop. */
+/**
+ * Matches the part of a selector that fits one tag. It never ends inside a surrogate pair, or next to a space, which a table
+ * would trim.
+ */
 const selectorPart = new RegExp(`.{0,${tagValueLengthMax - 1}}[^\\s\\ud800-\\udbff](?!\\s)`, 'gs');
 
 export function storedSelector(tags: Readonly<Record<string, string | null>> = {}): string | undefined {

@@ -57,7 +57,10 @@ export interface MisspeltColumn {
   readonly meant: string;
 }
 
-/** Finds the ignored columns that nearly name the name, a tag or a field of this kind, unless the table also has that. */
+/**
+ * Finds the ignored columns whose title resembles `name`, a tag or a field of this kind, unless the table also has the correct
+ * column.
+ */
 export function misspeltColumns({ titles, meanings }: Header, kind: string): readonly MisspeltColumn[] {
   const document = documentFields[kind];
   const read = ['name', ...Object.keys(specFields[kind] ?? {}), ...(document ? [titleOfField(document)] : [])];

@@ -1,6 +1,7 @@
 /**
- * Finds unquoted values in a config, such as `False`, `off` or `0x1F`. The parser leaves them as strings, although other
- * YAML parsers read them as booleans or numbers. `apply/booleans.ts` decides the words, and the rest gets a warning.
+ * Finds unquoted values in a config, such as `False`, `off` or `0x1F`. The parser leaves them as strings, although other YAML
+ * parsers read them as booleans or numbers. `apply/booleans.ts` converts or refuses the boolean words, and the other values
+ * cause a warning.
  */
 
 import { isSecretName } from '../../messaging/util/secret-settings.js';

@@ -59,7 +59,7 @@ export async function begin(
   if (present !== undefined && !(present.mayRun && isDeepStrictEqual(confirmed?.losses, present.losses)))
     throw planChanged(['other controllers answer, or they hold other data']);
   const options = { node: parameters.node, requestId, timeoutMs: recoveryMaxMs };
-  // The plan says so if the survivor was removed.
+  // `fromRemoved` is always set, because the plan has already told the operator if the survivor was removed.
   if (parameters.workflow === 'recover')
     await client.request('recovery.begin', { leaveBehind: [], fromRemoved: true }, options);
   else await client.request('restore.begin', parameters, options);

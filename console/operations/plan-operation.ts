@@ -9,8 +9,8 @@ import type { ApiParams } from '../../messaging/wire/schemas/api.js';
 import type { OperationPlan } from '../../messaging/wire/schemas/operations.js';
 
 /**
- * A leader of the previous release accepts changes beside a member of an even earlier one, but this release does not.
- * That leader has no check for it, so the upgrade is refused here.
+ * Also refuses an upgrade while another member is too old for this release, which would then accept no changes. A leader of the
+ * previous release tolerates such a member and has no check for it.
  * @throws QuorateError `check-failed`
  */
 export async function planOperation(

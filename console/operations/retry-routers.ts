@@ -75,7 +75,7 @@ interface Retry {
   readonly warn?: (sentence: string) => void;
 }
 
-/** @throws QuorateError unless the routers have reported that the attempt has helped */
+/** @throws QuorateError unless the routers report that the retry has succeeded */
 export async function retry(client: ApiClient, { id, waitTimeoutMs: timeoutMs = waitDefaultMs, signal, warn }: Retry) {
   const named = namedRouters(await allRouters(client), id);
   const before = named.filter(

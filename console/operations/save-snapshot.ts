@@ -64,7 +64,10 @@ export function savedLines(
   ];
 }
 
-/** Snapshots are saved from controllers of any version. One below this would ignore the name, and send a new snapshot. */
+/**
+ * The first protocol version that sends a snapshot by name. Snapshots can be saved from controllers of any version, and an
+ * older one would ignore the name and send a new snapshot.
+ */
 const byNameSince = 11;
 
 type Download = ApiResult<'snapshot.open'> & { readonly node: string };

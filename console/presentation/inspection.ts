@@ -1,4 +1,7 @@
-/** Words the state of a router's programs, and its agent's answer to an inspection, for the command line and the console. Pure. */
+/**
+ * Formats the state of a router's programs, and its agent's answer to an inspection, for the command line and the console.
+ * Pure.
+ */
 import { type ProgramReport, programOf, reportOf } from '../../messaging/rules/rollout/programs.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import { openingText } from '../../messaging/wire/kinds/window.js';
@@ -19,7 +22,7 @@ import type { Tone } from './tones.js';
 
 export interface Site {
   readonly router: RouterView;
-  /** Empty while they are unknown. */
+  /** The configs that the router runs; empty until they have been read. */
   readonly configs: readonly RunningConfig[];
   readonly inspection?: Inspection | undefined;
   /** When the inspection arrived, in milliseconds since 1970. */
@@ -43,7 +46,7 @@ export interface ProgramSummary {
   readonly facts: readonly Fact[];
 }
 
-/** Those in trouble come first. */
+/** Summarises each program, with the failing programs first. */
 export function programSummaries(site: Site): readonly ProgramSummary[] {
   const report = reportOf(site.router);
   const unmanaged = report?.isAgent ? site.configs.filter(({ type }) => programOf(report, type) === undefined) : [];
@@ -96,7 +99,8 @@ function summaryOf(site: Site, program: ProgramReport): ProgramSummary {
       value: `${kind} ${id}: ${reason}`,
       tone: 'bad',
     })),
-    // A report has one rejection of the router itself, which may be that of another program.
+    // A report has only one rejection of the router entity, which may come from another program, so prefer this program's
+    // health.
     reason: own(rejected.find(({ kind }) => kind !== 'router' || !illness)?.reason) || illness || filesText(inspected),
     facts: inspected
       ? [...facts, ...inspected.commands.map((run) => commandFact(run, site.at)), ...fileFacts(inspected, site.at)]
@@ -121,14 +125,14 @@ function verdictOf(program: ProgramReport, configs: readonly RunningConfig[]): C
     : stateCell('ok', 'applied');
 }
 
-/** A program without a config may be switched off. */
+/** The health cell of a program. A program without a config may be stopped on purpose, so it is not shown as unhealthy. */
 function healthOf(program: ProgramReport): Cell {
   const { health, check, isIdle, rejected } = program;
   if (isOverdue(program)) return stateCell('info', 'overdue');
   if (health === undefined) return stateCell('info', check === 'absent' ? 'no check' : 'unknown', 'dim');
   if (health.healthy) return stateCell('ok', 'healthy');
   if (!isIdle) return stateCell('bad', 'unhealthy');
-  // A program that could not reload without its config may still run with it.
+  // If a program has rejected the removal of its config, it may still be running with that config.
   return stateCell('info', rejected.length > 0 ? 'unknown' : 'down', 'dim');
 }
 

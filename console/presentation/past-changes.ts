@@ -55,7 +55,7 @@ export function whyNoBefore({ tooLarge }: PastChange): string {
   return tooLarge === true ? 'does not fit into one NATS message with the rest of the answer' : 'is not kept';
 }
 
-/** @param isInPlan the plan of an undo leaves large values out, although they are kept */
+/** @param isInPlan whether the change comes from the plan of an undo, which omits large values even if the journal has them */
 function effectText(change: PastChange, isInPlan: boolean): string {
   const { counts, type, entity } = change;
   if (totalOf(counts) > 1) return countsText(counts);

@@ -107,7 +107,7 @@ export function withRouterReasons(
   return found.length === 0 ? reasons : worstFirst([...others, ...found, ...risks]);
 }
 
-/** These describe how the cluster was set up, so they rank below a trouble of the same level that affects a site now. */
+/** These risks come from the cluster's setup, so they rank below a current problem of a site with the same severity. */
 const standingRisks = ['single-voter', 'even-voters', 'standalone', 'few-nats-servers'];
 
 type RouterTroubles = NodeStatus['routers'];
@@ -194,8 +194,9 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
 }
 
 /**
- * A change is named by the last write of its command, as in the history. If that command has changed other entities too, the
- * entity follows as `KIND/ID`. A leader of 0.12.0 gives only the position of the one write.
+ * The operands of the `undo` command for a rejected entity. As in the history, a change is identified by the last write of its
+ * command. If the command has changed other entities too, `KIND/ID` follows. A 0.12.0 leader sends only the position of the
+ * single write.
  */
 export function undoOperands(
   { kind, id }: { readonly kind: string; readonly id: string },

@@ -14,7 +14,7 @@ import type { Level } from './tones.js';
 export interface RetryCheck {
   readonly level: Level;
   readonly sentence: string;
-  /** The sentence without a reason, which may change from one report to the next. */
+  /** The sentence without its reason, because the reason may change from one report to the next. */
   readonly effect: string;
 }
 
@@ -35,7 +35,7 @@ export function onlyWaits(view: RouterView): boolean {
   return report?.window?.waiting !== undefined && !needsRetry(report) && !isUnhealthyAgent(report);
 }
 
-/** The programs whose changes a retry applies although they wait for the window. */
+/** The config types whose waiting changes a retry would apply before the window opens. */
 export function hurriedBy(view: RouterView): readonly string[] {
   const programs = reportOf(view)?.programs ?? [];
   const isFailing = ({ rejected, health }: ProgramReport): boolean => rejected.length > 0 || health?.healthy === false;

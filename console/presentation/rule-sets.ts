@@ -18,7 +18,10 @@ export function rulesText(router: RouterView): string {
   return Array.from(Map.groupBy(sources, String), ([source, { length }]) => `${length} ${source}`).join(', ');
 }
 
-/** One sentence for each rule in which the agents differ. Sites may have other programs, so only a delivered rule can be missing. */
+/**
+ * One sentence for each rule in which the agents differ. Only a delivered rule is reported as missing, because sites may run
+ * different programs.
+ */
 export function ruleDifferences(routers: readonly RouterView[]): readonly string[] {
   const agents = routers.toSorted((one, other) => byText(one.id, other.id)).filter((each) => reportOf(each)?.rules);
   const uses = agents.flatMap((each) => reportOf(each)?.rules?.map((rule) => ({ ...rule, router: each.id })) ?? []);

@@ -25,7 +25,8 @@ export function withRequestIds(
   return {
     ...client,
     async request(verb, params, options = {}) {
-      // An upload needs no id, and a repeated command that has nothing to upload must number its changes alike.
+      // Uploads get no request id, so that a repeated command numbers its changes the same way even if it has nothing to
+      // upload.
       if (!apiVerbs[verb].changes || verb === 'content.put') return client.request(verb, params, options);
       // A repeated command finds no rollout to abort, and its changes must still get the same numbers.
       if (verb !== 'rollout.end' || options.requestId === undefined) changes += 1;

@@ -1,6 +1,6 @@
 /**
- * Keeps commands and the console from working with a leader below `peerVersionMin`, which would ignore parts of their
- * requests. Each request carries that version, so the leader refuses it by itself, at no cost to a supported leader.
+ * Keeps commands and the console from working with a leader below `peerVersionMin`, which would ignore parts of their requests.
+ * Each request states that minimum version, so an older leader refuses the request itself, and no extra round trip is needed.
  */
 import type { ApiClient } from '../../messaging/clients/api/client.js';
 import { softwareVersion } from '../../messaging/version.js';
@@ -18,7 +18,10 @@ const statusVerbs: ReadonlySet<ApiVerb> = new Set([
   'routers.rejections',
 ]);
 
-/** Requests to a named controller pass, so snapshots are saved and a cluster without a leader is recovered. */
+/**
+ * Requests to a named controller are exempt, so that snapshots can still be saved, and a cluster without a leader can be
+ * recovered.
+ */
 export function withVersionFloor(client: ApiClient): ApiClient {
   return {
     ...client,

@@ -13,7 +13,7 @@ export class JsonResults {
     this.#warnings.add(text);
   }
 
-  /** Releases the document before this one. */
+  /** Holds a document back, after writing any document that was held before. */
   hold(value: unknown, write: (value: unknown) => void): void {
     this.release();
     this.#held = () => write(this.withWarnings(value));
@@ -29,7 +29,7 @@ export class JsonResults {
     return this.#warnings.size > 0;
   }
 
-  /** Moves the warnings into the value, after any that it has. Only an object can take them. */
+  /** Appends the pending warnings to the `warnings` of the value. If the value is not an object, they stay pending. */
   withWarnings(value: unknown): unknown {
     if (!this.hasWarnings || !isJsonMap(value)) return value;
     const own: readonly unknown[] = Array.isArray(value['warnings']) ? value['warnings'] : [];

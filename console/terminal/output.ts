@@ -64,7 +64,10 @@ export class Output extends PlainOutput {
     return type === 'descriptor' ? this.#to(this.io.stderr) : this;
   }
 
-  /** The output for a step of a command that prints a document of its own. With --json, the step adds only its warnings. */
+  /**
+   * The output for one step of a command that prints its own JSON document. With --json, the step contributes only its
+   * warnings.
+   */
   ofStep(): Output {
     return this.json ? this.#to({ write: () => true }, false) : this;
   }
@@ -131,7 +134,10 @@ export class Output extends PlainOutput {
       );
   }
 
-  /** Writes the document of `printJson`. The end of the command does that, and so does any later result or error. */
+  /**
+   * Writes the document that `printJson` has held back. This happens at the end of the command, or before any later result or
+   * error.
+   */
   release(): void {
     this.#results.release();
   }
@@ -141,7 +147,7 @@ export class Output extends PlainOutput {
     this.#aside = fields;
   }
 
-  /** Ends the output of a command. Warnings that no result and no error has taken go to stderr. */
+  /** Ends the output of a command. Warnings that were not included in a result or an error go to stderr. */
   end(): void {
     this.release();
     if (this.#aside === null || (this.#aside === undefined && !this.#results.hasWarnings)) return;
@@ -265,7 +271,7 @@ export function done(out: Output, sentence: string): string {
   return `${out.style('good', '✔')} ${sentence}`;
 }
 
-/** A line of a result that warns, or that names what is left to do. With --json, the sentence goes into `warnings`. */
+/** Formats a line of a result that is a warning or a remaining task. With --json, the sentence is added to `warnings`. */
 export function pending(out: Output, sentence: string): string {
   out.warnInJson(sentence);
   return `${out.style('warn', '▲')} ${out.aimed(sentence)}`;

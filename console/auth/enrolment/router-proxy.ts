@@ -1,6 +1,7 @@
 /**
- * The proxy of a router, in a private file of its data directory. The router reads the file itself, so the commands of its
- * rules never inherit the variables. The config file has no key for it, so earlier releases still start.
+ * The proxy setting of a router, stored in a private file in its data directory. The router reads the file itself, so the
+ * commands of its rules never inherit the proxy variables. The setting is not in the config file, so that earlier releases
+ * still start.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';

@@ -88,7 +88,7 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
   const file = keyPathOf(access, given);
   const seedFile = signsKeys && !existsSync(file) ? '' : file;
   const isPushed = !signsKeys || applied.servers.length > 0;
-  // A static key that is only added may still have to be copied to the servers, as after `auth add`.
+  // Adding a static key is no failure if it still has to be copied to the servers, as after `auth add`.
   const code = isPushed && (signsKeys || !keepOld) ? exitCodeOf(applied) : 0;
 
   const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;

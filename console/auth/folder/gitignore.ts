@@ -1,4 +1,7 @@
-/** Keeps the secrets of a key folder, or of a router's directory, out of git. The folder may also hold its owner's files, so the patterns are narrow. */
+/**
+ * Keeps the secrets of a key folder, or of a router's directory, out of git. The patterns are narrow, because the folder may
+ * also contain the user's own files.
+ */
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncFolder } from '../../../messaging/files/atomic-file.js';
@@ -19,7 +22,9 @@ const ofKeyFolder = [
   'signing/*.seed',
 ];
 
-/** Each secret may also have an earlier version that was kept aside, and a temporary file of a killed command. */
+/**
+ * The patterns also cover an earlier version of each secret that was kept aside, and a temporary file left by a killed command.
+ */
 const patternsOf = (secrets: readonly string[]) =>
   secrets.flatMap((each) => [`/${each}`, `/${each}.kept-*`, `/${each.replace(/[^/]+$/, '.$&.*.new')}`]);
 

@@ -10,7 +10,7 @@ import {
 import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import type { Deployment, Identity, Leaf, Revocation } from './deployment.js';
 
-/** The entry for a key of which no order is known. */
+/** The entry for a key whose generation and serial are unknown. */
 export function firstEntry({ role, name }: KeyHolder, publicKey: string, issuedAt: number): KeyEntry {
   return { role, name, publicKey, kind: 'key', ...firstOrder, issuedAt };
 }
@@ -22,7 +22,8 @@ export function entriesOf({ register = [], trust }: Deployment, added: readonly 
     register,
     own.map((entry) => ({ ...entry, account: trust?.account })),
   );
-  // A register may have taken a router's key from its tag, into which any writer could put another identity's key.
+  // Drop a router's entry if the key belongs to another identity. The register may have copied the key from the router's tag,
+  // which any writer of the model could set.
   const ofOthers = new Set(
     all.filter(({ role }) => role !== 'router' && role !== 'unknown').map(({ publicKey }) => publicKey),
   );

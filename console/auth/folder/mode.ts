@@ -8,7 +8,7 @@ export interface Mode {
   readonly keyFile: 'seedFile' | 'credsFile';
   readonly keyOption: 'nkeySeedFile' | 'credsFile';
   readonly keyFlag: string;
-  /** Whether changes reach the servers as a file. That file is often copied by hand. */
+  /** Whether changes reach the NATS servers through a config file, which is often copied by hand. */
   readonly reloadsServers: boolean;
   /** Whether keys are signed, so that controllers can create their own keys and enrol routers. */
   readonly signsKeys: boolean;

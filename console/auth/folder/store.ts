@@ -157,7 +157,7 @@ export class AuthStore {
       });
     }
     const deployment = validate(deploymentSchema, found, 'invalid-config', this.#recordFile);
-    // A folder that cannot be written must stay usable.
+    // Ignore errors, so that a read-only folder stays usable.
     ignoringErrors(() => this.#ignoreSecrets());
     return upgradedDeployment(deployment, this);
   }
@@ -204,7 +204,8 @@ export class AuthStore {
   write(path: string, text: string): void {
     try {
       makeDirectory(dirname(path), 0o700);
-      // For an existing deployment, `read` has tried this, and a failure must not hold up a revocation.
+      // Only for a new deployment. For an existing one, `read` has already tried this, and a failure must not block a
+      // revocation.
       if (this.#written !== undefined) this.#ignoreSecrets();
       if (this.#written?.has(path) === false) keepAside(path);
       this.#written?.add(path);

@@ -1,7 +1,7 @@
 /**
- * Reads what earlier releases have stored in the key folder, so that other code sees only today's form. Nothing here
- * writes: each read repeats the steps, and the next change saves their result. A step only adds, and the lists
- * `identities` and `revoked` stay, because other copies of the folder may be used with the previous release.
+ * Converts a key folder from an earlier release when it is read, so that other code sees only the current format. Nothing here
+ * writes: each read repeats the conversion, and the next change saves the result. The conversion only adds data, and keeps the
+ * lists `identities` and `revoked`, because other copies of the folder may be used with the previous release.
  */
 
 import { readTextFile } from '../../../messaging/files/text-file.js';
@@ -77,8 +77,8 @@ function systemKeys({ leaves = [] }: Deployment, store: KeyFiles): readonly KeyE
 }
 
 /**
- * Releases before 0.10.0 have dropped the field `deploy` from the entries that they stored, which leaves `read-only`. NATS
- * grants the access by the signer of the key's JWT, so the JWT restores the field. Returns the corrected entries.
+ * Returns corrected entries for the deploy keys that are recorded as `read-only`, because releases before 0.10.0 dropped the
+ * field `deploy`. NATS grants access by the signer of a key's JWT, so the signer shows which keys are deploy keys.
  * @param jwts further JWTs, besides those in the folder
  */
 export function unmarkedDeployKeys(
@@ -99,8 +99,8 @@ export function unmarkedDeployKeys(
 }
 
 /**
- * The list of the files that Quorate has written for a known leaf node. Releases up to 0.9.0 kept none. In their folders,
- * only the configuration is likely to have been edited, so the keys count as written.
+ * The list of the files that Quorate has written for a known leaf node. Releases up to 0.9.0 kept no such list. In their
+ * folders, only the configuration is likely to have been edited, so the key files count as written by Quorate.
  */
 export function writtenLeafFiles(listFile: string, keys: readonly NamedText[]): WrittenFiles {
   return WrittenFiles.read(listFile) ?? new WrittenFiles().with(keys);

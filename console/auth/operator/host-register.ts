@@ -30,7 +30,7 @@ import { witnessKey } from './signing-keys.js';
 
 interface ClusterHosts {
   readonly leader: NodeStatus;
-  /** Absent if NATS does not permit reading it before the next `auth push`. */
+  /** Undefined if NATS does not permit reading the register until the next `auth push`. */
   readonly register: HostRegister | undefined;
   /** Those of the NATS servers, which also show removals that are newer than a restored register. */
   readonly revocations?: Access['serverRevocations'];

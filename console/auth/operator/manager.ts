@@ -195,7 +195,8 @@ const returnPoll = { timeoutMs: 15_000, everyMs: 500 };
 /** Pushes all revocations with up-to-date permissions, and revokes the keys that routers have replaced. */
 async function synchronise(opened: Access, now: number): Promise<Pushed> {
   let access = opened;
-  // The servers have stored permissions that lack the register, or have lost the account.
+  // Either the servers' stored permissions do not cover the register, or the servers have lost the account. A push repairs
+  // both.
   if (access.registerError?.code === 'nats-refused') {
     await push(access, { renewsScopes: true }, now);
     const isFinal = (error: QuorateError | undefined): boolean => error === undefined || !isRetryable(error);

@@ -3,8 +3,8 @@ import type { KeyEntry } from '../../../messaging/wire/schemas/keys.js';
 import type { WantedScope } from '../key-manager.js';
 
 /**
- * A first key reads only the router's own part. A later one keeps the scope of the latest key or token, because a wider one
- * would leak, and a narrower one could break the router's program.
+ * A router's first key may read only its own part of the model. A later key keeps the scope of the latest key or token, because
+ * a wider scope would expose data, and a narrower scope could break the router's program.
  * @param held the router's keys and tokens, including the revoked ones
  */
 export function nextScope(

@@ -91,7 +91,8 @@ export async function issueToken(
       await save(store, [entry], now);
     };
     await record(token);
-    // Tags cannot express a scope, and a cluster that is restored from them must not sign a key without it.
+    // A token with a scope is not written to the tags. Tags cannot store the scope, so a cluster restored from them would sign
+    // a key without it.
     const tags: Entity['tags'] = scope === undefined ? { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) } : {};
     const patch = { tags: { [tokenTag]: null, ...tags, [keyTag]: null, [replacedKeysTag]: null } };
     try {

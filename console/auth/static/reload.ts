@@ -102,7 +102,10 @@ export async function changeAndReload(
   });
 }
 
-/** The given addresses stand for the servers of the folder, as tunnels do, but only if there is one for each. */
+/**
+ * The servers to test. The given addresses, such as tunnels, replace the folder's servers only if there is one for each server.
+ * Otherwise, both lists are tested.
+ */
 function serversToTest({ servers, deployment }: Access): readonly string[] {
   return servers.length < deployment.hosts.length ? [...new Set([...servers, ...serversOf(deployment)])] : servers;
 }

@@ -67,7 +67,7 @@ export const staticKeys: KeyManager = {
 
   find({ deployment }, target) {
     const { role, name } = identityIn(target);
-    // A revocation is repeated until every server has it.
+    // A key that is already revoked is accepted, because a revocation is repeated until every server has it.
     const isKnown = wasRevoked(deployment, { role, name }) || (role === 'router' && hasToken(deployment, name));
     if (!isKnown) known(deployment, role, name);
     return Promise.resolve(target);

@@ -1,4 +1,7 @@
-/** `quorate auth` chooses its cluster by a key folder, which may not be that of the selected context or cluster name. */
+/**
+ * `quorate auth` chooses its cluster by the key folder, which may belong to another cluster than the selected context or
+ * cluster name.
+ */
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { serversOf } from '../../auth/folder/deployment.js';

@@ -1,4 +1,4 @@
-/** Names the variables of the NATS tools in an error of the connection, because they may be meant for other servers. */
+/** Adds the environment variables of the NATS tools to a connection error, because they may be meant for other servers. */
 import { toNatsOptions } from '../../../messaging/nats/connection.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -16,7 +16,7 @@ export function withVariablesNamed(error: unknown, sources: Sources): unknown {
 
 function isOfConnection({ code }: QuorateError, sources: Sources): boolean {
   if (code !== 'invalid-config') return code === 'nats-unreachable' || code === 'nats-refused' || code === 'insecure';
-  // Any other setting or file has this code too.
+  // Errors in other settings and files have the same code, so test whether the connection settings are the cause.
   const options = () => toNatsOptions({ ...connectionOptions(resolveSettings(connectionSettings, sources)), name: '' });
   return tryOr(options, null) === null;
 }

@@ -22,7 +22,7 @@ export async function agentToInstall({
   const file = agentFile === undefined ? installed : readAgentFile(agentFile);
   const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
   const { named } = resolveSettings({ named: signersSetting }, { flags: {}, env: {}, file: installed });
-  // The service runs in the root directory.
+  // Resolve a relative path as the service would, whose working directory is `/`.
   const signers = signersFile ?? (named && resolve('/', named));
   if (rules === undefined && signers === undefined) return null;
   const [{ refuseRelativePaths }, { readSigners }, { describeInstallation }] = await Promise.all([

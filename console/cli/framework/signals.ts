@@ -42,7 +42,7 @@ export async function runDaemon(
   const logOutput = new LogOutput(standardError);
   const stop = AbortSignal.any([stopSignal(context, settings.exitWithParent), hangUp.signal]);
   const logFormat = isText ? (hasColour ? 'coloured' : 'text') : 'json';
-  // A daemon retries its connection for ever, so no error would name the variables.
+  // Log the variables at the start. A daemon retries its connection forever, so no error would ever name them.
   const message = context.variablesAdvice;
   if (message !== undefined)
     logOutput.write(logLine({ at: Date.now(), level: 'info', message, by: {}, fields: {} }, logFormat));

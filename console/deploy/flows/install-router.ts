@@ -85,7 +85,7 @@ export async function installRouter({ out, env, signal }: CommandContext, given:
     report.apply(changes);
     if (watched.length > 0) await out.during('Checking the new rules', awaitPrograms(watched, patience));
   } catch (error) {
-    // Silence shows no failure.
+    // A timeout or an interruption does not prove that the new rules have failed.
     const isKnown = !signal.aborted && toQuorateError(error).code !== 'timeout';
     if (earlier === undefined || watched.length === 0 || !isKnown) throw error;
     throw await out.during('Putting the earlier rules back', putBack(earlier, token, given, patience, error));
@@ -98,7 +98,10 @@ export async function installRouter({ out, env, signal }: CommandContext, given:
   );
 }
 
-/** Also removes the variables from this process, because it runs commands of the rules too. */
+/**
+ * Computes the router's proxy setting, and removes the proxy variables from this process, so that the rules' commands do not
+ * inherit them.
+ */
 function takeProxySetting(env: NodeJS.ProcessEnv, servers: readonly string[] | undefined) {
   const config = hostConfigPaths.router;
   const { nats, dataDir } = configuredRouter(config);
@@ -125,7 +128,7 @@ async function earlierRules({ readInstalled }: RouterInstallOptions) {
   return { agent, text: readFileSync(hostConfigPaths.router, 'utf8'), healthy: await healthyOf(agent.programs ?? []) };
 }
 
-/** Returns the error of the command. */
+/** Restores the earlier rules, and returns the error that the command reports. */
 async function putBack(
   { agent, text, healthy }: NonNullable<Awaited<ReturnType<typeof earlierRules>>>,
   token: EnrolmentToken | null,
@@ -134,7 +137,7 @@ async function putBack(
   cause: unknown,
 ): Promise<QuorateError> {
   const { message, remedy } = toQuorateError(cause);
-  // The agent must still reach the files that the new rules have written, to take them back.
+  // The agent must still reach the files that the new rules have written, so that it can remove or restore them.
   const next = await readInstalled().catch(() => null);
   const folders = [...(agent.folders ?? []), ...(next === null ? [] : agentFolders(next))];
   for (const change of changesFor([routerService(token, { ...agent, folders }, servers, text)])) change.apply();

@@ -50,7 +50,10 @@ export function restartWarnings(heard: Heard): readonly string[] {
   ];
 }
 
-/** Applying a plan replaces the pods one at a time. The tag of an image need not be a version, so this can only warn. */
+/**
+ * Warns about members that are too old for a rolling replacement of the pods. It cannot refuse, because an image tag need not
+ * be a version.
+ */
 export function releaseWarnings(heard: Heard): readonly string[] {
   const finding = earlierMembersFinding(heard === 'unknown' ? [] : heard);
   return finding === undefined ? [] : [`${finding.sentence}. ${finding.remedy}`];

@@ -182,7 +182,10 @@ export async function retire(
   return 0;
 }
 
-/** The folder counts a key that the servers refuse as revoked, although another copy of the folder may have replaced it. */
+/**
+ * Whether the host may have an operator key. The folder treats a key that the servers refuse as revoked, but another copy of
+ * the folder may have replaced that key.
+ */
 function mayHaveHostOperator(deployment: Deployment, id: string): boolean {
   const reader = hostOperatorOf(id);
   return (

@@ -94,7 +94,10 @@ async function withHosts(
   }
 }
 
-/** An upgrade is judged by all hosts, even with --node. A renewal changes no version, so only its own hosts count. */
+/**
+ * Checks the upgrade path. An upgrade considers all hosts, even with --node. A renewal changes no version, so it considers only
+ * its own hosts.
+ */
 async function checkPath(
   { session, plan, hosts, target }: RollingRun,
   { statuses }: Members,

@@ -165,7 +165,10 @@ export function onFiles({ path }: Pick<Ownership, 'path'>, title: string, work: 
   return { key: `path:${path}`, title, isOfPath: true, apply };
 }
 
-/** systemd opens a folder by mounting it at the start. One that was deleted and created again since then is closed. */
+/**
+ * Whether the path is on a read-only mount. systemd makes a folder writable by mounting it when the service starts, so a folder
+ * that was deleted and recreated since is read-only.
+ */
 function isReadOnly(path: string): boolean {
   try {
     accessSync(path, constants.W_OK);

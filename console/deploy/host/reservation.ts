@@ -54,7 +54,7 @@ export class HostReservation {
   }
 
   /**
-   * Waits up to `timeoutMs` for other operations. Takes nothing if there is no quorum to protect.
+   * Waits up to `timeoutMs` for other operations. Makes no reservation if there is no quorum to protect.
    * @throws QuorateError if the leader refuses
    */
   async take(timeoutMs: number): Promise<void> {

@@ -24,7 +24,7 @@ export interface Ownership {
   readonly group?: string;
   /** If set, the owner and the mode above are only for a new path. One that exists keeps its own, if this user can read it. */
   readonly reader?: Account | undefined;
-  /** If true, the path belongs to the owner of its folder. systemd hands a state directory over as a whole. */
+  /** If true, the path gets the owner of its folder, because systemd changes the owner of a state directory as a whole. */
   readonly isOwnedLikeFolder?: boolean;
 }
 
@@ -50,7 +50,7 @@ export interface Service {
   readonly files: readonly HostFile[];
   /** Files of other installers. The service is restarted if one was installed after its start. */
   readonly inputs?: readonly string[];
-  /** The folders that the unit opens to the service. */
+  /** The folders that the unit makes writable for the service. */
   readonly writes?: readonly string[];
 }
 
@@ -154,7 +154,7 @@ function clientFiles({ cluster, servers, clientCreds }: Bundle): readonly HostFi
 
 /**
  * Without a token, the connection settings of the installed router are kept, except that `nats` replaces its servers.
- * @param earlier the text of the config file to begin with, in place of the present one
+ * @param earlier the text of the config file to start from, instead of the installed file
  */
 export function routerService(
   token: EnrolmentToken | null,
@@ -197,7 +197,10 @@ export function routerService(
   };
 }
 
-/** Without `text`, a present file keeps its content. An emptied file stays, so that its time shows if a restart is due. */
+/**
+ * Adds the proxy file to a service. Without `text`, an existing file keeps its content. An emptied file is not deleted, because
+ * its modification time shows whether a restart is due.
+ */
 export function withProxyFile(service: Service, path: string, text: string | undefined): Service {
   if (text === undefined && !existsSync(path)) return service;
   const file: HostFile = { path, mode: 0o600, isOwnedLikeFolder: true, content: (present) => text ?? present ?? '' };

@@ -23,8 +23,9 @@ export function probationProblem(ids: readonly string[], first: Members, now: Me
 }
 
 /**
- * Only the state machine finds that an entity is missing, so this refusal proves a commit, and changes nothing. A cluster
- * without the baseline of gates refuses every change until the upgrade is final, so that refusal must not prevent it.
+ * Proves that the cluster can commit, without changing anything: it deletes an entity that does not exist, which only the state
+ * machine can refuse. `gate-closed` is accepted too, because a cluster without the baseline of gates refuses every change until
+ * the upgrade is final.
  */
 async function commitProbe({ client, signal }: ClusterSession): Promise<void> {
   await client

@@ -1,7 +1,7 @@
 /**
  * Decides whether members may be restarted one at a time. Controllers of this release do not replicate with those before
- * `peerReleaseMin`, so the second restart would cost the quorum. They also accept no change before the baseline of feature
- * gates is raised, which an upgrade that is not final prevents. All functions are pure.
+ * `peerReleaseMin`, so the second restart would cost the quorum. They also accept no change until the baseline of feature gates
+ * is raised, and a pending upgrade blocks those gates. All functions are pure.
  */
 
 import { fail, ok } from '../../../messaging/rules/operations/finding.js';
@@ -36,7 +36,7 @@ const waysForward = `A cluster of an earlier release has two ways forward: one h
 
 const isEarlier = (version: string): boolean => isNewer(peerReleaseMin, version);
 
-/** A text that is no version says nothing about the release. */
+/** Ignores any value that is not a version number. */
 const versionsOf = ({ running, installed }: Pick<HostVersions, 'running' | 'installed'>): readonly string[] =>
   [running ?? '', installed ?? ''].filter((version) => /^\d+\.\d+\.\d+/.test(version));
 
@@ -80,7 +80,10 @@ function earlierReleaseFinding(hosts: readonly Omit<HostVersions, 'isPending'>[]
   return fail(check, sentence, waysForward);
 }
 
-/** Applies the rule to the controllers that answer, for a command that cannot ask their hosts. Undefined if it holds. */
+/**
+ * Checks the releases of the controllers that answer, for a command that cannot query their hosts. Undefined if none is too
+ * old.
+ */
 export function earlierMembersFinding(
   statuses: readonly Pick<NodeStatus, 'node' | 'version' | 'state'>[],
 ): Finding | undefined {

@@ -1,4 +1,4 @@
-/** Says what `quorate deploy router` must know about the rules that it installs. */
+/** Derives from an agent's rules the facts that `quorate deploy router` needs to install them. */
 import { join } from 'node:path';
 import { RuleCommands, succeeds } from '../../agent/commands/commands.js';
 import { findNamespace } from '../../agent/commands/real-paths.js';
@@ -19,7 +19,8 @@ import { hostConfigPaths, routerFolder, signersFile } from '../host/layout.js';
 import type { AgentInstallation, AgentProgram } from './agent-unit.js';
 
 /**
- * Covers the delivered rules that the agent runs, too. `problem` says why it would no longer run them.
+ * Describes the local rules together with the delivered rules that the agent runs. `problem` says why the agent would stop
+ * running the delivered rules.
  * @throws QuorateError `invalid-config` if a local rule cannot work on this machine
  */
 export async function describeInstallation(

@@ -14,7 +14,7 @@ export interface AgentProgram {
   readonly types: readonly string[];
   /** The rule, to compare it with another. */
   readonly rule: unknown;
-  /** Whether it runs a config, and its `health` passes now. */
+  /** Whether the program runs a config, and its `health` check passes now. */
   isHealthy(): Promise<boolean>;
 }
 
@@ -33,9 +33,9 @@ export interface AgentInstallation {
   readonly signers?:
     | {
         readonly path: string;
-        /** What to write there; undefined keeps the present file. */
+        /** The content of the signers file; undefined keeps the existing file. */
         readonly text?: string | undefined;
-        /** Why the delivered rules that run now would no longer do so. */
+        /** Why the agent would stop running its current delivered rules. */
         readonly problem?: string | undefined;
       }
     | undefined;
@@ -107,20 +107,23 @@ KillMode=mixed
 `;
 }
 
-/** Delivered rules may name any file below /etc, except those that decide what the agent runs. */
+/**
+ * The unit's lines for file access. Delivered rules may write any file below /etc, except the files that control what the agent
+ * runs.
+ */
 function accessLines(agent: AgentInstallation): string {
   const listed = (paths: readonly string[]): string =>
     paths.map((path) => JSON.stringify(`-${path}`).replaceAll('%', '%%')).join(' ');
   const writable = agentFolders(agent);
   if (agent.signers === undefined) return `ProtectSystem=full\nReadWritePaths=${listed(writable)}`;
   const own = [
-    // A local rule may keep a file of its own there.
+    // The config folder stays writable if a local rule writes a file in it.
     ...(writable.includes(configFolder) ? [] : [configFolder]),
     hostConfigPaths.router,
     agent.signers.path,
     ...['', '.d'].map((ending) => `${unitFolder}/${units.router}${ending}`),
   ];
-  // A folder with a mount of its own could not be written after a package has created it again.
+  // Folders below /etc get no mount of their own, which would leave them unwritable after a package has recreated them.
   const others = writable.filter((folder) => !/^\/etc(\/|$)/.test(folder) || folder.startsWith(`${configFolder}/`));
   return `ProtectSystem=yes\nReadWritePaths=${listed(others)}\nReadOnlyPaths=${listed(own)}`;
 }

@@ -1,4 +1,4 @@
-/** Judges an agent's new rules by the programs that were healthy under its earlier ones. */
+/** Verifies an agent's new rules: the programs that were healthy under the earlier rules must stay healthy. */
 import { isDeepStrictEqual } from 'node:util';
 import type { RouterLogCodeName } from '../../../messaging/clients/router/log-codes.js';
 import { hasLogField } from '../../../messaging/util/log-line.js';
@@ -9,7 +9,7 @@ import { logOf, type UnitState, unitState, withLog } from '../host/system.js';
 import type { AgentProgram } from './agent-unit.js';
 
 export interface Watched extends Pick<AgentProgram, 'name' | 'types'> {
-  /** Only a changed rule is to blame if the running config no longer gives usable files. */
+  /** Whether the rule has changed. If the running config is refused, that counts as a failure only for a changed rule. */
   readonly isChanged: boolean;
 }
 
@@ -26,7 +26,10 @@ function loggedStates(run: UnitState) {
   };
 }
 
-/** The agent is asked first, because a `health` may need the user or the variables of the unit. */
+/**
+ * Returns the healthy programs. The agent's log is read first, because a `health` check may need the user or the variables of
+ * the unit.
+ */
 export async function healthyOf(programs: readonly AgentProgram[]): Promise<readonly AgentProgram[]> {
   const run = unitState(units.router);
   const stateOf = run.isActive ? loggedStates(run) : undefined;
@@ -35,7 +38,10 @@ export async function healthyOf(programs: readonly AgentProgram[]): Promise<read
   return healthy;
 }
 
-/** The rules that take the place of those whose programs were healthy. A rule may have got another name. */
+/**
+ * The new rules that succeed the rules of the healthy programs. They are matched by name or by config type, because a rule may
+ * be renamed.
+ */
 export function successorsOf(healthy: readonly AgentProgram[], next: readonly AgentProgram[]): readonly Watched[] {
   return next.flatMap(({ name, types, rule }) => {
     const earlier = healthy.find((each) => each.name === name || each.types.some((type) => types.includes(type)));

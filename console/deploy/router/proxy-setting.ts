@@ -17,7 +17,7 @@ export interface ProxySetting {
   readonly variables: ProxyEnv;
   /** The next text of the file. Undefined if the stored setting stays. */
   readonly text: string | undefined;
-  /** For the operator, without a login. */
+  /** Messages for the operator. They omit the proxy's credentials. */
   readonly notes: readonly string[];
   readonly findings: readonly Finding[];
 }
@@ -25,8 +25,9 @@ export interface ProxySetting {
 const heading = '# The proxy of this router. `quorate deploy router` writes it from these variables.\n';
 
 /**
- * A variable that is set replaces the stored one, an empty one removes it, and a missing one keeps it, because sudo drops
- * the variables. A router without WebSocket addresses stores nothing new: the shell's proxy is meant for other programs.
+ * Merges the proxy variables of the environment into the stored setting. A variable with a value replaces the stored value, and
+ * an empty variable removes it. An unset variable keeps it, because sudo drops these variables. A router without WebSocket
+ * addresses stores no new value, because the shell's proxy is then meant for other programs.
  */
 export function nextProxySetting(stored: ProxyEnv, env: ProxyEnv, servers: readonly string[]): ProxySetting {
   const variables: Partial<Record<ProxyVariable, string>> = {};
@@ -47,7 +48,7 @@ export function nextProxySetting(stored: ProxyEnv, env: ProxyEnv, servers: reado
   return { variables, text: isChanged ? heading + lines.join('') : undefined, notes, findings };
 }
 
-/** Null if the value is unusable. The result has no character that ends a value in the file. */
+/** Returns the value without any character that would end it in the file, or null if the value is unusable. */
 function normalised(variable: ProxyVariable, value: string): string | null {
   if (variable === 'NO_PROXY')
     return noProxyEntriesOf(value)

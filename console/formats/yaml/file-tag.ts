@@ -12,12 +12,15 @@ export interface TaggedPath {
   readonly path: string;
 }
 
-/** A pointer of Git LFS, a blank file, an empty folder, or what git ignores. Whether it is an accident depends on what the model holds. */
+/**
+ * A Git LFS pointer, a blank file, an empty folder, or a path that git ignores. The stored data decides whether it is a
+ * mistake.
+ */
 export interface SuspectFile {
   readonly type: 'pointer' | 'blank' | 'folder' | 'ignored';
   /** Its path, for messages. */
   readonly name: string;
-  /** Its path within the folder of `!folder`; absent for what the tag itself names. */
+  /** Its path within the folder of `!folder`; absent if it is the tagged file or folder itself. */
   readonly key?: string | undefined;
 }
 

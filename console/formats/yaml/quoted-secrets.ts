@@ -4,19 +4,22 @@ import { secretEnding } from '../../../messaging/util/secret-settings.js';
 export const misreadSecret = 'YAML may not read this secret as it is meant';
 export const quoteSecret = 'Put it between straight quotes.';
 
-/** The value may stand in the next line, unless a map begins there. The path of a `!file` is no secret. */
+/**
+ * Matches a secret setting and its value. The value may be on the next line, unless a map begins there. The path of a `!file`
+ * is not secret.
+ */
 const settings = new RegExp(
   String.raw`${secretEnding}["']?[:=](?:[ \t]*|\s+(?![\w-]+:\s))(?!!file\s)(?<value>\S+(?: #\S+)?)`,
   'gi',
 );
-/** The further lines of such a value, which are indented more than its name. */
+/** Matches the continuation lines of a secret value, which are indented more than its key. */
 const continued = new RegExp(
   String.raw`^( *)[^\s:]*${secretEnding}["']?:(?!\s+[\w-]+:\s).*(?<value>(?:\r?\n\1 .*)+)`,
   'gim',
 );
 
 /**
- * YAML may split a value anywhere, so a part of it counts too.
+ * Whether the message quotes the value of a secret setting. A part of the value counts too, because YAML may split it anywhere.
  * @param from with `to`, the part of the source that the message is about
  */
 export function quotesSecret(message: string, source: string, from = 0, to = source.length): boolean {

@@ -84,7 +84,7 @@ export interface YamlTree {
   readonly documents: readonly Document.Parsed[];
 }
 
-/** How far above a remark the name of its secret setting is looked for. */
+/** How many lines above an error or a warning are searched for the name of a secret setting. */
 const secretLinesMax = 100;
 
 const compose = (text: string, lines: LineCounter) =>
@@ -147,7 +147,10 @@ export function* yamlDocuments(
 
 const nestedTooDeeply = 'it is nested too deeply';
 
-/** The parser often takes a line that is indented with a tab for the rest of the previous value, and fails for another reason. */
+/**
+ * Refuses a line that is indented with a tab. The parser often reads it as part of the previous value, and reports a misleading
+ * error.
+ */
 function refuseTab(text: string, firstLine: number, lastLine: number): void {
   const at = text.split('\n', lastLine).findIndex((line, at) => at + 1 >= firstLine && /^ *\t\s*[^\s#]/.test(line));
   if (at >= 0)

@@ -46,7 +46,7 @@ export class YamlSource {
     return isScalar(node) && node.type === 'PLAIN' && node.tag?.endsWith(':str') !== true;
   }
 
-  /** The suspect files that `value`, which was read from this source, has taken with tags. */
+  /** The suspect files that `value` includes with `!file` or `!folder`. `value` must have been read from this source. */
   *suspectsIn(value: unknown, path: readonly string[] = []): Generator<SuspectFile & { path: readonly string[] }> {
     if (!this.#suspects?.size) return;
     const node = this.#resolved(this.#root);

@@ -97,7 +97,7 @@ async function logIn(
   );
   const isLeafPortOpen =
     probe.ok &&
-    // The test of that port needs a direct route.
+    // The leaf port can be tested only without a proxy.
     probe.value.proxy?.type !== 'used' &&
     hasLeafPortFault(probe.value.info.version) &&
     (await hasLeafPort(url, options.connection.credsFile, options.timeoutMs));

@@ -192,7 +192,7 @@ export interface UndoOverlay extends Dialog {
   readonly kind: 'undo';
   /** The position of the change, formatted as text. */
   readonly change: string;
-  /** What the change is called, if `change` is only one write of it. */
+  /** The name of the whole change, if `change` is only one of its writes. */
   readonly name?: string | undefined;
   /** Whether to undo only this entity's change, and not the other changes of the same command. */
   readonly only: boolean;

@@ -83,7 +83,7 @@ export interface RunningData extends Poll {
 /** The answer of the agent whose screen is open. */
 export interface SiteData extends Poll {
   readonly router?: string | undefined;
-  /** What its report said when it was asked. */
+  /** The fingerprint of the router's report at the time of the request. */
   readonly trouble?: string;
   readonly inspection?: Inspection | undefined;
   readonly unanswered?: Unanswered | undefined;

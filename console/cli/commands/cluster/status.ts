@@ -15,7 +15,7 @@ import {
 } from '../../config/common.js';
 import { defineSessionCommand } from '../../framework/command.js';
 
-/** The controllers are healthy, but routers run data that the cluster does not have. */
+/** The codes which mean that the controllers are healthy, but routers run data that the cluster does not have. */
 const dataOnlyOnRouters: readonly string[] = ['history-lost', 'routers-not-following'];
 
 export const statusCommand = defineSessionCommand({

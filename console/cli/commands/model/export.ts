@@ -87,7 +87,10 @@ export const exportCommand = defineCommand({
   },
 });
 
-/** A table has no place for stored files, so they go into its cells. @throws QuorateError `too-large` if that would lose anything */
+/**
+ * Inlines a config's stored files, because a table cannot hold them separately.
+ * @throws QuorateError `too-large` if that would lose anything
+ */
 function inTable(entity: Entity): Entity {
   if (entity.kind !== 'config' || !hasReferences(entity.spec)) return entity;
   const plain = plainFormOf(entity.spec['data']);

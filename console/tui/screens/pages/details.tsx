@@ -61,7 +61,7 @@ interface RouterProps {
   readonly running: RunningData;
   readonly router: string;
   readonly site: SiteData;
-  /** Whether the operator may ask the site. */
+  /** Whether the operator may request an inspection from the agent. */
   readonly mayAsk: boolean;
 }
 

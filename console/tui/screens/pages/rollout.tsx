@@ -134,7 +134,7 @@ function outcomeLines(ended: EndedRollout, width: number): readonly Spans[] {
     stageSpans(ended, { text: glyphs[level], tone: level }),
     ...sentenceLines(glyphs[level], message, width, level),
   ];
-  // The screen of the router that has failed has the whole reason.
+  // The text can be cut, because the screen of the failed router shows the whole reason.
   const last = lines
     .slice(outcomeRows - 1)
     .flatMap((spans, at) => (at === 0 ? spans : [{ text: ' ' }, ...spans.slice(1)]));

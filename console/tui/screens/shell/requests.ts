@@ -81,7 +81,10 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
   return client.request(request.verb, request.params, options);
 }
 
-/** A screen describes the files that cannot be fetched, so a failure must not cost it the answer. */
+/**
+ * Fetches the files that an answer refers to. Errors are ignored, because the screen can show a description of a missing file
+ * instead.
+ */
 async function loadShownFiles(client: ApiClient, answer: Awaited<ReturnType<typeof send>>): Promise<void> {
   const load = () => {
     if ('forgotten' in answer) return loadPastFiles(client, answer.changes);

@@ -128,7 +128,7 @@ function judge(state: State, dialog: ChangeOverlay, settled?: EntityDocument): S
   try {
     const document = settled ?? parseEdited(dialog.text, editedTextName);
     if (dialog.base !== null) patchOf(dialog.base, document);
-    // Taking the quotes from "False" is a change, which only the check finds.
+    // Removing the quotes from "False" is a change, but only the check can detect it.
     const mayChange = settled === undefined && document.unquoted?.some(isYamlBoolean) === true;
     if (dialog.base !== null && !mayChange && fieldChanges(withEditableFiles(dialog.base), document).length === 0)
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.', discardEdit(dialog.keptIn));

@@ -47,7 +47,7 @@ export function inRetry(state: State, dialog: RetryOverlay, action: Action | nul
   if (phase.step !== 'shown' || !mayTypeRetry(dialog)) return [closed, []];
   const hint = unconfirmed(state, barredBy(state, 'deploy'), dialog.input.text, retryConfirmation(dialog));
   if (hint !== null) return hint;
-  // An edit by hand may have been reported since.
+  // The router may have reported a manual edit since the checks were shown.
   const effectsOf = (checks: readonly RetryCheck[]) => checks.map(({ effect }) => effect).join();
   if (effectsOf(checksOf(state, router)) !== effectsOf(phase.checks))
     return beginRetry(

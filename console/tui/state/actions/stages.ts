@@ -122,7 +122,7 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   return [opening(state, { type, rollout, warnings }, { step: 'shown' })[0], []];
 }
 
-/** Judges a promotion by the reports on the screen, so that the operator does not confirm it in vain. */
+/** Checks a promotion against the reports on the screen, so that the operator is not asked to confirm one that will be refused. */
 function shownRefusal({ rollout: { staged } }: State): QuorateError | null {
   return staged == null ? null : promotionRefusal(staged);
 }

@@ -1,4 +1,4 @@
-/** Commands for one router, and its menu. There may be thousands of routers, so a command is made when its router is named. */
+/** Commands for one router, and its menu. There may be thousands of routers, so the commands are built on demand. */
 import { undoOperands } from '../../../presentation/rejections.js';
 import { beginChange } from '../actions/change.js';
 import { barredBy } from '../actions/offers.js';
@@ -49,7 +49,7 @@ export function routerCommands(state: State): readonly Command[] {
   return id === undefined ? [] : routerVerbs.flatMap((verb) => routerCommand(state, verb, id) ?? []);
 }
 
-/** The ids of the commands that undo what this router rejects. A change of an unfinished rollout has none. */
+/** The ids of the commands that undo what this router rejects. There is no such command for a change of an unfinished rollout. */
 function undosOf(state: State, router: string): readonly string[] {
   const rejected = state.routers.views.find(({ id }) => id === router)?.applied?.rejected ?? [];
   return state.rejections.entities.flatMap((entity) =>
@@ -59,7 +59,7 @@ function undosOf(state: State, router: string): readonly string[] {
   );
 }
 
-/** Operators choose by habit, so each action keeps its digit. */
+/** Opens the menu of a router. Each action always has the same digit, because operators choose by habit. */
 export function openRouterActions(state: State, id: string): Step<State> {
   const items = [
     ...routerVerbs.flatMap((verb, at) =>

@@ -40,7 +40,7 @@ export function pollRollout(state: State): Step<State> {
   return [asking, [pollRequest({ verb: 'routers.rollout', params })]];
 }
 
-/** A rollout that is shown stays until its end has been seen. */
+/** The id of the rollout to show. The screen stays on an unfinished rollout until it has seen that rollout end. */
 function shownId(state: State): string | undefined {
   const { chosen, staged } = state.rollout;
   if (staged?.rollout && isUnfinished(staged.rollout)) return staged.rollout.id;
@@ -62,7 +62,7 @@ export function lastRolloutOf(state: State): EndedRollout | null {
   const heard = [...state.nodes.values()].map(({ status }) => status);
   const status = servingStatus(state) ?? heard.find(({ lastRollout }) => lastRollout !== undefined);
   const reported = status?.lastRollout ?? null;
-  // The open screen sees the end before the next status does.
+  // The open rollout screen learns of the end before the next status reports it.
   const watched = placeOf(state).screen === 'rollout' ? state.rollout.staged?.rollout : null;
   if (watched == null || (reported !== null && reported.startedAt > watched.startedAt)) return reported;
   return endOfRollout(watched) ?? null;

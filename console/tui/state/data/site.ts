@@ -1,4 +1,7 @@
-/** Asks the agent of the open router. Its link may be metered, so it is asked again only on request, or when its report changes. */
+/**
+ * Requests an inspection from the agent whose screen is open. Its link may be metered, so the request is repeated only on
+ * request, or when its report changes.
+ */
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
@@ -6,7 +9,7 @@ import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type State, unaskedSite } from '../state.js';
 
-/** A reason may contain the time, so only the kind of trouble counts. */
+/** A fingerprint of the router's report. It omits the reasons, because they may contain a time that changes with every report. */
 function troubleOf({ online, applied }: RouterView): string {
   const programs = applied?.programs?.map(({ health }) => health?.healthy);
   const { position, rejectedCount, drift, retries, rules } = applied ?? {};

@@ -27,7 +27,7 @@ export function readChanges(state: State, of: ChangesOf): Step<State> {
 
 function readPage(state: State, changes: ChangeList): Step<State> {
   const { of, reading } = changes;
-  // The files of a page are fetched before it is shown, so the first one is small.
+  // The first page is small, because the files of a page are fetched before it is shown.
   const limit = reading === null ? changesFirstLimit : changesPageLimit;
   const params = { ...listingOf(of?.kind), limit, kind: of?.kind, ref: of?.id, before: reading?.before, trimmed: true };
   return [{ ...state, changes: { ...changes, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];

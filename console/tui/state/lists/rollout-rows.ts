@@ -82,13 +82,13 @@ function summaryRows(state: State, summary: ReportSummary): readonly RolloutRow[
   const named = followsUndo(state)
     ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'as before' } : row))
     : all;
-  // An unhealthy router is listed with the lost ones, even if it has applied the change. One that still waits for the
-  // change says nothing about it.
+  // An unhealthy router is listed with the lost ones, even if it has applied the change. A router that still waits for its
+  // window is not, because its health says nothing about the change.
   const byState = Map.groupBy(named, (row) =>
     row.health?.healthy === false && row.state !== 'rejected' && row.state !== 'waiting' ? 'lost' : row.state,
   );
   const rows = order.flatMap((each) => byState.get(each) ?? []);
-  // After its undo, a router looks like any other, but it is the one that the operator wants to see.
+  // List the routers on which the rollout failed first, because after the undo they look like any other router.
   const ended = outcomeShown(state);
   const { failed = [], others = [] } = Object.groupBy(rows, ({ id }) =>
     ended?.failedOn?.includes(id) ? 'failed' : 'others',

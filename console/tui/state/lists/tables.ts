@@ -101,7 +101,7 @@ const routerStateColumns: readonly Column<RouterView, State>[] = pickColumns(rou
 
 /** The router's own screen shows the whole reason. */
 const healthColumn: Column<RouterView, State> = { ...routerColumns.health, width: 12, widthMax: 40 };
-/** In half of the overview, the health matters more than the state of the router's model. */
+/** The router columns for a half-width panel of the overview, where health matters more than the state of the router's model. */
 const besideHealth = routerStateColumns.flatMap((column) =>
   column.key === 'version' ? [] : column.key === 'sync' ? { ...column, dropOrder: 2 } : column,
 );
