@@ -21,7 +21,7 @@ import { writeOfStep } from '../write/intent.js';
 import { abortNotice } from '../write/override.js';
 import { ownRollout } from '../write/plan.js';
 import { carryOut } from './apply-writes.js';
-import { besideRollouts } from './beside-rollouts.js';
+import { planAroundRollouts } from './beside-rollouts.js';
 import {
   configsOfFiles,
   type Input,
@@ -30,7 +30,7 @@ import {
   prepareFiles,
   readAll,
   showOnly,
-  unchangedOf,
+  unchangedEntities,
 } from './file-plan.js';
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
@@ -67,7 +67,7 @@ async function prepareApply(
     readers: await prepareFiles(client, held, manifests),
     enrolled: given.prune ? await enrolledRouters(client) : undefined,
   });
-  const { view, shown, leftTo, ...files } = await besideRollouts(context, state, {
+  const { view, shown, leftTo, ...files } = await planAroundRollouts(context, state, {
     whole,
     manifests,
     held: held.entities,
@@ -82,7 +82,7 @@ async function prepareApply(
     intent: {
       writes: steps.map(writeOfStep),
       change: { steps: writes, before, after },
-      files: { held: held.entities, unchanged: unchangedOf(whole, manifests), ...files },
+      files: { held: held.entities, unchanged: unchangedEntities(whole, manifests), ...files },
       described: configsOfFiles(view, manifests),
       ...identity,
       staging,
@@ -115,7 +115,7 @@ async function prepareApply(
       const routers = await awaitRouters(position);
       if (given.now && position === null && routers?.counts.waiting)
         out.warn(
-          '--now has no effect, because the files change nothing. `quorate routers retry ID` applies all that waits on one router',
+          '--now has no effect, because the files change nothing. `quorate routers retry ID` applies all waiting changes on one router',
         );
       if (out.json)
         out.printJson({

@@ -11,7 +11,7 @@ import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import { rolloutCommand } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { sharedPart } from '../rollout/plan/in-the-way.js';
-import { type Standing, standingOf, withoutDelivered } from '../rollout/plan/left-to-rollouts.js';
+import { compareWithRollout, type RolloutComparison, withoutDelivered } from '../rollout/plan/left-to-rollouts.js';
 import type { RolloutState } from '../rollout/plan/plan-delivery.js';
 import { type Manifests, wantedModel } from './file-plan.js';
 
@@ -26,30 +26,30 @@ interface Planned {
   readonly aborted: readonly UnfinishedRollout[];
 }
 
-export async function besideRollouts(context: CommandContext, state: RolloutState, planned: Planned) {
+export async function planAroundRollouts(context: CommandContext, state: RolloutState, planned: Planned) {
   const { whole, manifests, held, before, aborted } = planned;
-  if (state.unfinished.length + aborted.length === 0) return { view: whole, shown: whole, standings: [] };
+  if (state.unfinished.length + aborted.length === 0) return { view: whole, shown: whole, comparisons: [] };
   const wanted = wantedModel(whole, manifests, held);
-  const standings = state.unfinished.map((each) => standingOf(each, wanted));
-  const replaced = state.isOverride ? undefined : await replacedBy(state, planned, standings);
-  const staying = standings.filter((each) => each !== replaced);
-  const undone = aborted.map((each) => standingOf(each, wanted));
+  const comparisons = state.unfinished.map((each) => compareWithRollout(each, wanted));
+  const replaced = state.isOverride ? undefined : await replacedBy(state, planned, comparisons);
+  const staying = comparisons.filter((each) => each !== replaced);
+  const undone = aborted.map((each) => compareWithRollout(each, wanted));
   // A rollout can replace only one other rollout, so the write is planned again for each further replacement.
   const next = staying.filter((each) => replaced !== undefined && isReplaceable(each) && each.contradicted.length > 0);
   const plan = withoutDelivered(
     whole.plan,
     before,
-    staying.map((each) => (next.includes(each) ? leftAlone(each) : each)),
+    staying.map((each) => (next.includes(each) ? asFullyDelivered(each) : each)),
     undone,
   );
   const { out } = context;
   for (const note of plan.notes.slice(whole.plan.notes.length)) out.warn(clean(note));
-  const countIn = ({ delivered }: Standing): number =>
+  const countIn = ({ delivered }: RolloutComparison): number =>
     whole.plan.steps.filter(({ entity }) => delivered.has(entityKey(entity))).length;
   for (const each of undone.filter(countIn))
     out.warn(
       clean(
-        `not written, because only the aborted rollout had ${countIn(each) === 1 ? 'it' : 'them'}: ${plural(countIn(each), 'change')} of these files. The next \`apply\` gives that stages`,
+        `skipped ${plural(countIn(each), 'change')} of these files that belonged only to the aborted rollout. The next \`apply\` rolls ${countIn(each) === 1 ? 'it' : 'them'} out in stages`,
       ),
     );
   const delivering = staying.filter(({ delivered, contradicted }) => delivered.size > 0 && contradicted.length === 0);
@@ -78,17 +78,18 @@ export async function besideRollouts(context: CommandContext, state: RolloutStat
             before,
           ),
     isPartial: next.length > 0,
-    standings: standings.map((each) => (next.includes(each) ? leftAlone(each) : each)),
+    comparisons: comparisons.map((each) => (next.includes(each) ? asFullyDelivered(each) : each)),
     replaced: replaced?.unfinished,
     leftTo: leftTo.length > 0 ? leftTo : undefined,
   };
 }
 
-const isReplaceable = ({ unfinished, isCovered }: Standing): boolean => unfinished.stalled !== undefined && isCovered;
+const isReplaceable = ({ unfinished, isCovered }: RolloutComparison): boolean =>
+  unfinished.stalled !== undefined && isCovered;
 
-function leftAlone(standing: Standing): Standing {
-  const rest = standing.contradicted.map((key) => [key, 'whole'] as const);
-  return { ...standing, delivered: new Map([...standing.delivered, ...rest]), contradicted: [] };
+function asFullyDelivered(comparison: RolloutComparison): RolloutComparison {
+  const rest = comparison.contradicted.map((key) => [key, 'whole'] as const);
+  return { ...comparison, delivered: new Map([...comparison.delivered, ...rest]), contradicted: [] };
 }
 
 /**
@@ -96,12 +97,16 @@ function leftAlone(standing: Standing): Standing {
  * other values. It is also replaced if it overlaps with the rest of the change, unless it is paused for an approval, which the
  * replacement would skip.
  */
-async function replacedBy({ client }: RolloutState, { whole, before }: Planned, standings: readonly Standing[]) {
-  const stalled = standings.filter(isReplaceable);
+async function replacedBy(
+  { client }: RolloutState,
+  { whole, before }: Planned,
+  comparisons: readonly RolloutComparison[],
+) {
+  const stalled = comparisons.filter(isReplaceable);
   const contradicted = stalled.find((each) => each.contradicted.length > 0);
   const unapproved = stalled.filter(({ unfinished }) => !isPaused(unfinished.rollout));
   if (contradicted !== undefined || unapproved.length === 0) return contradicted;
-  const rest = { steps: withoutDelivered(whole.plan, before, standings).writes, before };
+  const rest = { steps: withoutDelivered(whole.plan, before, comparisons).writes, before };
   const routers = await allRouters(client);
   return unapproved.find(({ unfinished }) => sharedPart(unfinished, rest, routers) !== undefined);
 }

@@ -9,10 +9,10 @@ import { allRunningConfigs } from '../../client/read-running.js';
 import { clean } from '../../presentation/text.js';
 import { withSession } from '../../session/session.js';
 import { type CommandContext, type ExitCode, followUp } from '../../terminal/context.js';
-import { isAmong } from '../reconcile/apply-plan.js';
+import { isSelectedByOnly } from '../reconcile/apply-plan.js';
 import { onlyInModelNote, onlyInModelOf } from '../reconcile/only-in-model.js';
 import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
-import { standingOf, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
+import { compareWithRollout, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
 import { lossText, lostServices } from '../rollout/plan/lost-services.js';
 import { handEditWarnings } from '../write/hand-edits.js';
 import { privateKeyFindings } from '../write/private-keys.js';
@@ -55,7 +55,7 @@ export async function diffFiles(
     const absent =
       manifests.wholeModel === undefined
         ? []
-        : undescribed(held.entities, manifests).filter((each) => isAmong(given.only, each));
+        : undescribed(held.entities, manifests).filter((each) => isSelectedByOnly(given.only, each));
     const view = await planFiles(
       context,
       isSnapshot ? withoutNamesakes(held, absent, manifests) : held,
@@ -65,7 +65,7 @@ export async function diffFiles(
     const pruned = new Set(view.plan.steps.map(({ entity }) => entityKey(entity)));
     const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
     const wanted = wantedModel(view, manifests, held.entities);
-    const pending = unfinished.flatMap((each) => stillChangingWarning(standingOf(each, wanted)));
+    const pending = unfinished.flatMap((each) => stillChangingWarning(compareWithRollout(each, wanted)));
     const lost = lostServices(held.entities, view.plan.after);
     const described = configsOfFiles(view, manifests);
     const running =

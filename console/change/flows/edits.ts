@@ -11,7 +11,7 @@ import { withFiles } from '../../contents/views.js';
 import type { Session } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
 import { type RunSettings, runWrite, type Write } from '../index.js';
-import { completedUnder } from '../rollout/drive/start.js';
+import { rolloutCompletedByRequest } from '../rollout/drive/start.js';
 import { judgeRollout, printCompleted } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { type Change, type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
@@ -73,7 +73,7 @@ export function runUpdates(
     // write.
     const edits = needsSteps || updates.length === 1 ? await Promise.all(updates.map(wanted.resolve)) : [];
     const identity = { input: inputOfEdits(edits), mayContinue: staging !== null };
-    const earlier = staging && (await completedUnder(client, state.leader, given.requestId));
+    const earlier = staging && (await rolloutCompletedByRequest(client, state.leader, given.requestId));
     const isRepeated =
       ownRollout(state, identity) !== undefined || (earlier !== null && earlier.input === identity.input);
     const change = needsSteps && !isRepeated ? await changeOf(context, client, edits, given, staging) : undefined;

@@ -16,7 +16,7 @@ const valueAt = (root: unknown, path: readonly string[]): unknown =>
  * command is repeated, it is cleared unless the schema allows a string. If the schema gives no type, the key is cleared only if
  * the value contains the YAML document marker `---`.
  */
-export function clearsAt(path: readonly string[], { data, schema }: DataShape, value: string): boolean {
+export function shouldClearKey(path: readonly string[], { data, schema }: DataShape, value: string): boolean {
   const held = valueAt(data, path);
   if (held !== undefined && held !== null) return typeof held === 'object';
   let schemas = branchesOf(schema, schema);

@@ -17,7 +17,7 @@ import { type CommandContext, inTarget, usageError } from '../../terminal/contex
 import { type Manifest, manifestOf } from '../input/apply/manifests.js';
 import {
   type ApplyPlan,
-  isAmong,
+  isSelectedByOnly,
   onlyStoresSelector,
   type ApplyOptions as PlanOptions,
   planApply,
@@ -48,20 +48,24 @@ const planned = { created: 'to create', updated: 'to update', deleted: 'to delet
 
 export function configsOfFiles({ plan: { after } }: PlanView, { entities, only }: Manifests): DescribedConfigs {
   const named = new Set(entities.map(nameKey));
-  return describedConfigs(after, (entity) => named.has(nameKey(entity)) && isAmong(only, entity));
+  return describedConfigs(after, (entity) => named.has(nameKey(entity)) && isSelectedByOnly(only, entity));
 }
 
-export function unchangedOf({ plan: { steps, after } }: PlanView, { entities, only }: Manifests) {
+export function unchangedEntities({ plan: { steps, after } }: PlanView, { entities, only }: Manifests) {
   const changed = new Set(steps.map(({ entity }) => entityKey(entity)));
-  const named = new Set(entities.filter((each) => each.kind === 'router' || isAmong(only, each)).map(nameKey));
+  const named = new Set(entities.filter((each) => each.kind === 'router' || isSelectedByOnly(only, each)).map(nameKey));
   return after.filter((entity) => named.has(nameKey(entity)) && !changed.has(entityKey(entity)));
 }
 
 export function wantedModel(view: PlanView, manifests: Manifests, held: readonly Entity[]): WantedModel {
   const { steps, after } = view.plan;
-  const described = new Set([...unchangedOf(view, manifests), ...steps.map(({ entity }) => entity)].map(entityKey));
+  const described = new Set(
+    [...unchangedEntities(view, manifests), ...steps.map(({ entity }) => entity)].map(entityKey),
+  );
   const own = new Set(
-    [...held, ...after].flatMap((each) => (each.kind === 'config' && isAmong(manifests.only, each) ? each.id : [])),
+    [...held, ...after].flatMap((each) =>
+      each.kind === 'config' && isSelectedByOnly(manifests.only, each) ? each.id : [],
+    ),
   );
   return { held, after, described, isOwnConfig: manifests.only && ((id) => own.has(id)) };
 }
@@ -89,7 +93,7 @@ export async function prepareFiles(
   held: WholeModel,
   { entities, only }: Manifests,
 ): Promise<PlainReaders | undefined> {
-  const configs = entities.filter((each) => each.kind === 'config' && isAmong(only, each));
+  const configs = entities.filter((each) => each.kind === 'config' && isSelectedByOnly(only, each));
   const named = new Set(configs.flatMap(({ id, name }) => [id, name]));
   const described = held.entities.filter(
     ({ kind, id, name }) => kind === 'config' && (named.has(id) || named.has(name)),

@@ -48,7 +48,7 @@ import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { isRulesConfig } from '../rollout/plan/delivered-rules.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
-import { standingOf, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
+import { compareWithRollout, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { baselineRefusal } from '../write/baseline-refusal.js';
 import { holdsKey } from '../write/private-keys.js';
@@ -141,7 +141,9 @@ async function warnOfRollout(
   const { entities } = await readModel({ client, kinds: [], signal: context.signal });
   const described = new Set(entitiesOf(source).map(entityKey)).intersection(new Set(entities.map(entityKey)));
   for (const each of rollouts)
-    for (const warning of stillChangingWarning(standingOf(each, { held: entities, after: entities, described })))
+    for (const warning of stillChangingWarning(
+      compareWithRollout(each, { held: entities, after: entities, described }),
+    ))
       context.out.warn(clean(warning));
 }
 

@@ -18,14 +18,14 @@ import { emptyFolderRemedy } from '../input/apply/broken-checkout.js';
 import {
   type EntityFile,
   filesAt,
+  filesWithoutFollowingLinks,
   fromSnapshot,
   mayHoldEntities,
-  nearFilesAt,
   readEntityFile,
   withoutOlderCopies,
 } from '../input/apply/entity-files.js';
 import { ValueFiles } from '../input/apply/value-files.js';
-import { clearsAt, type DataShape } from './empty-document.js';
+import { type DataShape, shouldClearKey } from './empty-document.js';
 
 export interface GivenFiles extends EntityFile {
   /**
@@ -65,7 +65,7 @@ export async function readFiles(
   const brokenLinks: string[] = [];
   const bare: string[] = [];
   const values = new ValueFiles(paths);
-  const { isValue } = values.sort(paths.flatMap(nearFilesAt));
+  const { isValue } = values.sort(paths.flatMap(filesWithoutFollowingLinks));
   const found = new Map(
     paths.map((path) => [
       path,
@@ -159,7 +159,7 @@ export function parseSets(given: readonly string[], config: DataShape = {}): Rec
     const isField = path.length === 1 && within === undefined;
     const parsed = isField ? parseField(field, value.replace(/[\r\n]+$/, ''), each) : parseValue(value, each, within);
     const isEmptyDocument = parsed === null && value.includes('\n') && !nullWord.test(value.trim());
-    const mayBeText = path.length > 1 && !(field === 'data' && clearsAt(path.slice(1), config, value));
+    const mayBeText = path.length > 1 && !(field === 'data' && shouldClearKey(path.slice(1), config, value));
     putIn(spec, path, isEmptyDocument && mayBeText ? value : parsed);
   }
   return spec;

@@ -74,7 +74,7 @@ export function planApply(
  * Whether `--only` selects the entity: it is one of the listed config types, or a config of such a type. True if there is no
  * list.
  */
-export function isAmong(
+export function isSelectedByOnly(
   only: ApplyOptions['only'],
   { kind, name, spec }: Pick<Entity, 'kind' | 'name' | 'spec'>,
 ): boolean {
@@ -109,12 +109,14 @@ class ApplyPlanning {
       byReferences(manifest.kind, 'router') < 0 ? 'early' : 'late',
     );
     const { only } = this.#options;
-    this.#write(early.filter(({ manifest }) => isAmong(only, manifest)));
+    this.#write(early.filter(({ manifest }) => isSelectedByOnly(only, manifest)));
     // The configs now have their final ids, names and selectors.
     const selected = this.#withSelectedConfigs(late);
     if (only === undefined) this.#write(selected);
     else this.#writeReferences(selected.filter(({ manifest }) => manifest.kind === 'router'));
-    const compared = matched.filter(({ manifest, held }) => isAmong(only, manifest) || held?.kind === 'router');
+    const compared = matched.filter(
+      ({ manifest, held }) => isSelectedByOnly(only, manifest) || held?.kind === 'router',
+    );
     const unchanged = compared.length - new Set(this.#steps.map(({ entity }) => entityKey(entity))).size;
     this.#prune();
     return {
@@ -169,7 +171,7 @@ class ApplyPlanning {
   /** For `--only`: updates the references of existing routers to configs of the listed types, and changes nothing else. */
   #writeReferences(routers: readonly Match[]): void {
     const isOwn = (id: string): boolean =>
-      [this.#trial.get('config', id) ?? []].flat().some((each) => isAmong(this.#options.only, each));
+      [this.#trial.get('config', id) ?? []].flat().some((each) => isSelectedByOnly(this.#options.only, each));
     const others = new Set(
       this.#described.values().flatMap(({ kind, id, name }) => (kind === 'config' ? [id, name] : [])),
     );
@@ -211,7 +213,7 @@ class ApplyPlanning {
 
   #withSelectedConfigs(matched: readonly Match[]): readonly Match[] {
     const fleet = this.#fleet(matched);
-    const selections = selectionsOf(fleet).filter(({ config }) => isAmong(this.#options.only, config));
+    const selections = selectionsOf(fleet).filter(({ config }) => isSelectedByOnly(this.#options.only, config));
     if (selections.length === 0) return matched;
     this.#notes.push(...checkSelectors(selections, fleet));
     const { added, notes } = selectedConfigs(selections, fleet);
@@ -347,7 +349,10 @@ class ApplyPlanning {
       manifest,
       Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]),
     );
-    const spec = inHeldOrder(this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) }), held);
+    const spec = withStoredConfigOrder(
+      this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) }),
+      held,
+    );
     const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
     const fields = withSelectorField(fieldChanges(before, { name, tags, spec }), held.tags, tags);
     if (fields.length === 0) return null;
@@ -410,7 +415,7 @@ class ApplyPlanning {
     const { set, prune, only } = this.#options;
     // Files need not describe the type of delivered rules.
     if (entity.kind === 'configType' && entity.name === rulesType) return false;
-    return prune && set !== undefined && entity.tags[applySetTag] === set && isAmong(only, entity);
+    return prune && set !== undefined && entity.tags[applySetTag] === set && isSelectedByOnly(only, entity);
   }
 
   /** The entities to delete, in the order in which they can be deleted. */
@@ -503,7 +508,7 @@ function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
  * Keeps the stored order of `configs` if only the order differs. The order has no effect, and depends on which rollout wrote
  * last.
  */
-function inHeldOrder(spec: Spec, held: Entity): Spec {
+function withStoredConfigOrder(spec: Spec, held: Entity): Spec {
   const isSame = configIdsOf(held).length > 0 && changedConfigsBetween(held, { spec }).length === 0;
   return isSame ? { ...spec, configs: configIdsOf(held) } : spec;
 }

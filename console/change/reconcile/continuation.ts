@@ -33,14 +33,14 @@ export interface StoppedChange {
  * entities of the steps.
  */
 export async function mayResume(client: ApiClient, steps: readonly Step[], stopped: StoppedChange): Promise<boolean> {
-  return (await isUntouchedSince(client, steps, stopped.last)) && stillStands(client, stopped.completed);
+  return (await isUntouchedSince(client, steps, stopped.last)) && isStillInEffect(client, stopped.completed);
 }
 
 /**
  * Whether no later change would block the undo of this change. Comparing values is not enough, because they may match even
  * after an undo.
  */
-function stillStands(client: ApiClient, { requestId }: PastChange): Promise<boolean> {
+function isStillInEffect(client: ApiClient, { requestId }: PastChange): Promise<boolean> {
   return client.request('model.plan-undo', { change: requestId }).then(
     ({ obstacles }) => obstacles.every(({ later }) => later === undefined),
     // If the history no longer has the values of the change, it cannot be undone, so no undo can revert too much.

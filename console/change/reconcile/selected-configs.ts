@@ -79,7 +79,7 @@ export function selectedConfigs(selections: readonly Selection[], fleet: Fleet) 
 
 function withheldNote([{ config, selector }, routers]: readonly [Selection, readonly Manifest[]]): string {
   const names = routers.map(({ name }) => name);
-  return `${routers[0]?.placeOf()}: the config ${config.name} is not given to ${namesText(names, names.length)}, although its selector ${selector?.text} matches. To give it, apply its file too; to keep separate folders apart, give each its own --applyset`;
+  return `${routers[0]?.placeOf()}: the config ${config.name} is not given to ${namesText(names, names.length)}, although its selector ${selector?.text} matches. To assign it, apply the config's file too; to keep separate folders apart, give each its own --applyset`;
 }
 
 function conflict(router: Manifest, one: Selection, other: Selection): QuorateError {

@@ -98,7 +98,7 @@ function replacement({ intent: { files }, change, delivery: { staged } }: Facts)
 
 /** Refuses files that contradict an unfinished rollout, even if they match the model until the rollout completes. */
 function pendingRollout({ state, intent: { files }, change }: Facts): Findings {
-  return (files?.standings ?? []).flatMap(({ unfinished, contradicted: [key] }) => {
+  return (files?.comparisons ?? []).flatMap(({ unfinished, contradicted: [key] }) => {
     const stays = state.unfinished.includes(unfinished) && unfinished.rollout.id !== change.replacement?.replaces;
     return stays && key !== undefined ? overlapError(unfinished.rollout, `the ${key.replace('/', ' ')}`) : [];
   });

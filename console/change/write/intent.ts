@@ -13,7 +13,7 @@ import type { DescribedConfigs } from '../reconcile/described-configs.js';
 import type { Step } from '../reconcile/step.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { Change } from '../rollout/plan/edit-plan.js';
-import type { Standing } from '../rollout/plan/left-to-rollouts.js';
+import type { RolloutComparison } from '../rollout/plan/left-to-rollouts.js';
 import type { Delivery, DeliveryOptions, RolloutState } from '../rollout/plan/plan-delivery.js';
 
 /** The `id` of an update may be a name. */
@@ -44,7 +44,7 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
      * The comparison of the files with each unfinished rollout. The writes omit the changes that a rollout delivers, unless it
      * is replaced.
      */
-    readonly standings: readonly Standing[];
+    readonly comparisons: readonly RolloutComparison[];
     readonly replaced?: UnfinishedRollout | undefined;
     /** Set if the files replace further rollouts. The write is then planned again for those. */
     readonly isPartial?: boolean | undefined;

@@ -4,10 +4,10 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
-import { lockedPart } from '../rollout/plan/in-the-way.js';
+import { lockConflict } from '../rollout/plan/in-the-way.js';
 import type { Delivery } from '../rollout/plan/plan-delivery.js';
 import { planDelivery, type RolloutState, withoutRollouts } from '../rollout/plan/plan-delivery.js';
-import { namingNoStages, pausedRefusal } from '../rollout/plan/refusal-text.js';
+import { pausedRefusal, withNoStagesRemedy } from '../rollout/plan/refusal-text.js';
 import { asReplacement } from '../rollout/plan/replace.js';
 import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
@@ -28,9 +28,9 @@ export interface WritePlan extends Delivery {
 export async function planWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
   const own = ownRollout(state, intent);
   // Matching input is not enough to continue the rollout: the same files may also have to revert changes that were made since.
-  const standing = intent.files?.standings.find(({ unfinished }) => unfinished === own);
-  const isCompared = standing !== undefined && standing.delivered.size > 0 && standing.contradicted.length === 0;
-  const continues = own && !isCompared ? [own] : deliveringAll(intent);
+  const comparison = intent.files?.comparisons.find(({ unfinished }) => unfinished === own);
+  const isCompared = comparison !== undefined && comparison.delivered.size > 0 && comparison.contradicted.length === 0;
+  const continues = own && !isCompared ? [own] : rolloutsCoveringChange(intent);
   if (continues.length > 0) {
     const refusals = continues.map(({ rollout }) => pausedRefusal(rollout, intent.staging?.untilStage));
     const [refusal] = refusals;
@@ -39,7 +39,7 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
   const plan = await planNewWrite(state, intent, author);
   if (plan.refusal === undefined || !intent.staging?.isImplied) return plan;
   const atOnce = await planNewWrite(state, { ...intent, staging: null }, author);
-  return atOnce.refusal ? plan : { ...plan, refusal: namingNoStages(plan.refusal) };
+  return atOnce.refusal ? plan : { ...plan, refusal: withNoStagesRemedy(plan.refusal) };
 }
 
 /** Plans a dry run. A conflicting rollout does not fail it, because the rollout may have ended by the time the change is made. */
@@ -47,21 +47,21 @@ export async function planDryRun(state: RolloutState, intent: Intent, author: Au
   const { refusal, ...plan } = await planWrite(state, intent, author);
   if (refusal === undefined || plan.continues) return plan;
   if (state.unfinished.length === 0) return { ...plan, refusal };
-  const files = intent.files && { ...intent.files, standings: [], replaced: undefined };
+  const files = intent.files && { ...intent.files, comparisons: [], replaced: undefined };
   const alone = await planWrite(withoutRollouts(state, state.unfinished), { ...intent, files }, author);
   return alone.refusal ? alone : { ...alone, blockedBy: refusal };
 }
 
 /** The rollouts that deliver parts of the files, if together they leave nothing for the command to write. Otherwise empty. */
-function deliveringAll({ files, writes }: Intent): readonly UnfinishedRollout[] {
+function rolloutsCoveringChange({ files, writes }: Intent): readonly UnfinishedRollout[] {
   if (
     !files ||
     files.replaced ||
     writes.length > 0 ||
-    files.standings.some(({ contradicted }) => contradicted.length > 0)
+    files.comparisons.some(({ contradicted }) => contradicted.length > 0)
   )
     return [];
-  return files.standings.flatMap(({ unfinished, delivered }) => (delivered.size > 0 ? unfinished : []));
+  return files.comparisons.flatMap(({ unfinished, delivered }) => (delivered.size > 0 ? unfinished : []));
 }
 
 async function planNewWrite(state: RolloutState, intent: Intent, author: Author): Promise<WritePlan> {
@@ -69,7 +69,7 @@ async function planNewWrite(state: RolloutState, intent: Intent, author: Author)
     ? { ...intent.change, input: intent.input ?? '' }
     : await changeOfWrites(state, intent.writes);
   const { files } = intent;
-  const inTheWay = author.mayAbort ? state.unfinished.filter((each) => getsOtherValues(each, intent, wanted)) : [];
+  const inTheWay = author.mayAbort ? state.unfinished.filter((each) => contradictsRollout(each, intent, wanted)) : [];
   const aborts = inTheWay.length > 0 ? inTheWay : undefined;
   const change = (files?.replaced && asReplacement(files.replaced, wanted, files.held)) || wanted;
   const delivery = aborts ? { warnings: [] } : await deliveryOf(state, change, intent, author);
@@ -88,13 +88,13 @@ export function ownRollout(
   return unfinished.find(({ rollout }) => intent.mayContinue && rollout.input === intent.input);
 }
 
-function getsOtherValues(unfinished: UnfinishedRollout, { files, claims = [] }: Intent, change: Change): boolean {
-  const standing = files?.standings.find((each) => each.unfinished === unfinished);
+function contradictsRollout(unfinished: UnfinishedRollout, { files, claims = [] }: Intent, change: Change): boolean {
+  const comparison = files?.comparisons.find((each) => each.unfinished === unfinished);
   const stepped = new Set(change.steps.map(({ entity }) => entityKey(entity)));
   const locked = new Set(unfinished.details.entities);
   return (
-    Boolean(standing?.contradicted.length) ||
-    lockedPart(unfinished, change) !== undefined ||
+    Boolean(comparison?.contradicted.length) ||
+    lockConflict(unfinished, change) !== undefined ||
     claims.some((key) => locked.has(key) && !(key.startsWith('router/') && stepped.has(key)))
   );
 }

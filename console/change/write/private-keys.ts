@@ -27,15 +27,15 @@ export const holdsKey = (content: Content): boolean => keysOf(content).size > 0;
 
 /**
  * Returns the refusal, and warnings as text.
- * @param isReturn whether the writes only restore values that were stored before
+ * @param isRestore whether the writes only restore values that were stored before
  */
-export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false): readonly (string | QuorateError)[] {
+export function privateKeyFindings(writes: readonly KeyWrite[], isRestore = false): readonly (string | QuorateError)[] {
   const holders = writes.map((each) => ({ ...each, keys: keysOf(each.after) })).filter(({ keys }) => keys.size > 0);
   const { added = [], held = [] } = Object.groupBy(
     holders.filter(({ after }) => !isSetIn(after.tags, allowingTag)),
     ({ before, keys }) => {
       const known = keysOf(before ?? {});
-      return isReturn || [...keys].every((key) => known.has(key)) ? 'held' : 'added';
+      return isRestore || [...keys].every((key) => known.has(key)) ? 'held' : 'added';
     },
   );
   return [
@@ -47,7 +47,7 @@ export function privateKeyFindings(writes: readonly KeyWrite[], isReturn = false
       ),
     held.length > 0 && `every operator and every backup has the private key in ${subjectOf(held)}. See ${guide}`,
     holders.some(({ after }) => textsIn(withKeyFiles(after.spec)).some(hasLiveLines)) &&
-      'a private key that is commented out has lines that are not. They are not masked, because the program that reads the text obeys them. Check these lines',
+      'a commented-out private key contains uncommented lines. They are not masked, because the program that reads the text treats them as active. Check these lines',
   ].filter((finding) => finding !== false);
 }
 

@@ -11,7 +11,7 @@ import { checkSignature } from '../../agent/rules/signature.js';
 import { allRouters } from '../../client/read-routers.js';
 import { loadFiles } from '../../contents/download.js';
 import { knownBlocks } from '../../contents/known.js';
-import { droppedByRules, isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
+import { droppedCoverageWarnings, isRulesConfig, newRulesIn } from '../rollout/plan/delivered-rules.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
 
 /**
@@ -52,7 +52,7 @@ export async function rulesOnSites(facts: Facts): Promise<Findings> {
   const { state, change } = facts;
   if (newRulesIn(change).size === 0) return [];
   await loadFiles(state.client, [...change.before, ...change.after].filter(isRulesConfig));
-  return [...(await sitesWithoutSigners(facts)), ...droppedByRules(change)];
+  return [...(await sitesWithoutSigners(facts)), ...droppedCoverageWarnings(change)];
 }
 
 /**

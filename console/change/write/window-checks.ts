@@ -15,7 +15,7 @@ export const hasWindow = ({ kind, type, patch }: IntendedWrite): boolean =>
   kind === 'router' && type !== 'deleted' && patch.spec?.['window'] != null;
 
 export async function windowFindings(facts: Facts): Promise<Findings> {
-  const checks = [newWindows, ignoredWindows, hurriedReplacement, hurriedRollouts];
+  const checks = [newWindows, ignoredWindows, nowReplacesWaitingRollout, nowReleasesWaitingData];
   return (await Promise.all(checks.map((check) => check(facts)))).flat();
 }
 
@@ -34,7 +34,7 @@ async function newWindows({ state: { client, leader }, intent }: Facts): Promise
 }
 
 /** Warns if `--now` also releases the data of a waiting rollout. A program always loads all of its newest data together. */
-async function hurriedRollouts({ state, intent, change, author }: Facts): Promise<Findings> {
+async function nowReleasesWaitingData({ state, intent, change, author }: Facts): Promise<Findings> {
   const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
   const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
   return waiting.flatMap((each) => {
@@ -66,15 +66,15 @@ async function ignoredWindows({
 /**
  * Refuses `--now` if the change replaces a waiting rollout and takes over some of its values, which may belong to another team.
  */
-async function hurriedReplacement({ intent: { files }, change, author }: Facts): Promise<Findings> {
-  const standing = files?.standings.find(({ unfinished }) => unfinished === files.replaced);
-  if (!author.isNow || !standing?.unfinished.rollout.waiting) return [];
-  const taken = change.steps.find(({ entity }) => standing.delivered.has(entityKey(entity)));
+async function nowReplacesWaitingRollout({ intent: { files }, change, author }: Facts): Promise<Findings> {
+  const comparison = files?.comparisons.find(({ unfinished }) => unfinished === files.replaced);
+  if (!author.isNow || !comparison?.unfinished.rollout.waiting) return [];
+  const taken = change.steps.find(({ entity }) => comparison.delivered.has(entityKey(entity)));
   if (taken === undefined) return [];
   return [
     new QuorateError(
       'rollout-running',
-      `--now would also hurry the ${taken.kind} ${taken.entity.name}, which waits for its windows in the rollout of ${standing.unfinished.rollout.title}`,
+      `--now would also hurry the ${taken.kind} ${taken.entity.name}, which waits for its windows in the rollout of ${comparison.unfinished.rollout.title}`,
       'Nothing was changed. To hurry only the rest, run `quorate rollout abort`, and apply that with `--only` or from its own files. To hurry all of it, apply without --now, and run `quorate rollout resume --now`.',
     ),
   ];

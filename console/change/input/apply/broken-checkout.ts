@@ -57,7 +57,7 @@ export function checkSuspects(
       if (valuesLike(stored, outer).some(hasIt))
         throw refusal(
           'is ignored by git, but the config has it now',
-          'To keep it, add it with `git add --force`. To take it from the sites, delete it.',
+          'To keep it, add it with `git add --force`. To remove it from the sites, delete the file.',
         );
       return `${name} is left out, because git ignores it`;
     }

@@ -17,7 +17,7 @@ import { linesOfText, streamExport } from '../../../model-files/export-stream.js
 import { readTable } from '../../../model-files/table.js';
 import { looksLikeTable } from '../import/read-source.js';
 import { refusePointer, type SuspectValue } from './broken-checkout.js';
-import { isBare, undecodedAmong } from './value-folder.js';
+import { firstNonUtf8Name, isUnmarkedEmptyFolder } from './value-folder.js';
 
 export type PlacedDocument = EntityDocument & {
   /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
@@ -69,9 +69,9 @@ export function filesAt(
     if (seen.has(real) || (folder !== path && isValue(folder))) return [];
     seen.add(real);
     const entries = examined(folder, () => readdirSync(folder));
-    if (folder !== path && isBare(entries)) onBare(folder);
+    if (folder !== path && isUnmarkedEmptyFolder(entries)) onBare(folder);
     const names = entries.filter((name) => !name.startsWith('.'));
-    const undecoded = undecodedAmong(folder, names);
+    const undecoded = firstNonUtf8Name(folder, names);
     if (undecoded !== undefined) throw refusal(`the name ${join(folder, undecoded)} is not UTF-8`, 'Rename it.');
     return names.sort().flatMap((name) => {
       const inner = join(folder, name);
@@ -85,13 +85,13 @@ export function filesAt(
 }
 
 /** Like {@link filesAt}, but does not follow links to folders, and never throws. */
-export function nearFilesAt(path: string): readonly string[] {
+export function filesWithoutFollowingLinks(path: string): readonly string[] {
   const entries = tryOr(() => readdirSync(path, { withFileTypes: true }), undefined);
   if (entries === undefined) return [path];
   return entries
     .filter(({ name }) => !name.startsWith('.'))
     .flatMap((entry) => {
-      if (entry.isDirectory()) return nearFilesAt(join(path, entry.name));
+      if (entry.isDirectory()) return filesWithoutFollowingLinks(join(path, entry.name));
       return readEndings.test(entry.name) ? join(path, entry.name) : [];
     });
 }

@@ -32,7 +32,7 @@ const listingBytesMax = 2 ** 28;
 export class GitStatus {
   readonly #scopes: readonly string[];
   readonly #onUnknown: (sentence: string) => void;
-  readonly #starts = new Map<string, string>();
+  readonly #roots = new Map<string, string>();
   readonly #listings = new Map<string, Listing>();
 
   /** @param scopes the folders from which files may be read, each with a trailing separator */
@@ -73,7 +73,7 @@ export class GitStatus {
   }
 
   #listingOf(folder: string): Listing {
-    const top = this.#topOf(folder);
+    const top = this.#rootOf(folder);
     if (top === '') return nothing;
     const scope = this.#scopes.find((each) => join(folder, sep).startsWith(each) && each.startsWith(join(top, sep)));
     const start = resolve(scope ?? top);
@@ -81,10 +81,10 @@ export class GitStatus {
   }
 
   /** The root of the checkout that contains this folder; empty if there is none. */
-  #topOf(folder: string): string {
-    return cached(this.#starts, folder, () => {
+  #rootOf(folder: string): string {
+    return cached(this.#roots, folder, () => {
       if (existsSync(join(folder, '.git'))) return folder;
-      return folder === dirname(folder) ? '' : this.#topOf(dirname(folder));
+      return folder === dirname(folder) ? '' : this.#rootOf(dirname(folder));
     });
   }
 
@@ -108,7 +108,9 @@ export class GitStatus {
     const failed = runs.find(({ status }) => status !== 0);
     if (failed !== undefined) {
       const reason = failed.error?.message ?? failed.stderr.trim().split('\n')[0];
-      this.#onUnknown(`git cannot say which files of ${start} it ignores, so they are delivered too: ${reason}`);
+      this.#onUnknown(
+        `cannot list the files that git ignores in ${start}, so ignored files are delivered too: ${reason}`,
+      );
       return nothing;
     }
     const [rows = [], ignored = []] = runs.map(({ stdout }) => stdout.split('\0').filter(Boolean));

@@ -14,7 +14,7 @@ import type { PlacedDocument } from './entity-files.js';
 
 export type Unsettled = Pick<PlacedDocument, 'spec' | 'unquoted' | 'suspects'>;
 
-export interface Surroundings {
+export interface ConfigContext {
   /** The config as the model holds it; undefined for a new one. */
   readonly held: Pick<Entity, 'spec'> | undefined;
   /** Undefined if the type does not exist, which the write reports. */
@@ -31,7 +31,7 @@ export const isUnsettled = ({ unquoted = [], suspects = [] }: Unsettled): boolea
  */
 export function settleData<Document extends Unsettled>(
   document: Document,
-  { held, type, rules }: Surroundings,
+  { held, type, rules }: ConfigContext,
 ): { readonly document: Document; readonly warnings: readonly string[] } {
   const { spec, unquoted = [], suspects = [] } = document;
   const stored = held === undefined ? [] : [held.spec['data'], nextOfConfig(held)?.data];

@@ -24,7 +24,13 @@ import {
 import { type YamlTree, yamlTree } from '../../../formats/yaml/typed-yaml.js';
 import { suspicionOf } from './broken-checkout.js';
 import { type CheckoutGap, GitStatus, refuseGap } from './git-status.js';
-import { type FolderListing, FolderProblem, listFolder, type Surroundings, steadyFolders } from './value-folder.js';
+import {
+  cachingFolderResolver,
+  type FolderContext,
+  type FolderListing,
+  FolderProblem,
+  listFolder,
+} from './value-folder.js';
 
 const realPath = (path: string): string => tryOr(() => realpathSync.native(path), resolve(path));
 
@@ -54,7 +60,7 @@ function treeWithTags(file: string): YamlTree | undefined {
 /** Finds and reads the included files for one command, and caches them. */
 export class ValueFiles {
   readonly #folders: readonly string[];
-  readonly #surroundings: Surroundings & { readonly git: GitStatus };
+  readonly #context: FolderContext & { readonly git: GitStatus };
   readonly #trees = new Map<string, { readonly tree: YamlTree | undefined }>();
   /** `#listings` and `#values` are keyed by real paths, because many configs may share a folder or a file. */
   readonly #listings = new Map<string, FolderListing>();
@@ -66,10 +72,10 @@ export class ValueFiles {
     this.#folders = named
       .filter((path) => path !== '-')
       .map((path) => join(realPath(isInFolder(path) ? dirname(path) : path), sep));
-    this.#surroundings = {
+    this.#context = {
       git: new GitStatus(this.#folders, (sentence) => this.#warnings.add(sentence)),
-      isInFleet: (real) => this.#folders.some((folder) => join(real, sep).startsWith(folder)),
-      realFolder: steadyFolders(),
+      isInGivenFolders: (real) => this.#folders.some((folder) => join(real, sep).startsWith(folder)),
+      realFolder: cachingFolderResolver(),
     };
   }
 
@@ -80,7 +86,7 @@ export class ValueFiles {
   sort(files: readonly string[]): SortedFiles {
     const all = files.filter(isInFolder).map((file) => {
       const { tree } = cached(this.#trees, file, () => ({ tree: tryOr(() => treeWithTags(file), undefined) }));
-      const takes = tryOr(() => taggedPaths(tree?.documents ?? []), []).map((each) => this.#takenBy(file, each));
+      const takes = tryOr(() => taggedPaths(tree?.documents ?? []), []).map((each) => this.#includedPaths(file, each));
       return {
         file,
         real: realPath(file),
@@ -92,13 +98,13 @@ export class ValueFiles {
     // A tag inside an included file is only text, so begin with the files that no other file includes.
     for (let open = all; ;) {
       const taken = new Set(open.flatMap(({ takes }) => takes));
-      const certain = open.filter(({ real }) => !isAmong(taken, real));
+      const certain = open.filter(({ real }) => !isWithinAny(taken, real));
       if (certain.length === 0) break;
       for (const path of certain.flatMap(({ takes }) => takes)) values.add(path);
-      open = open.filter(({ real }) => isAmong(taken, real) && !isAmong(values, real));
+      open = open.filter(({ real }) => isWithinAny(taken, real) && !isWithinAny(values, real));
     }
     const ordered = [...new Set([...all.filter(({ isMistyped }) => isMistyped).map(({ file }) => file), ...files])];
-    const isValue = (path: string): boolean => values.size > 0 && isAmong(values, realPath(path));
+    const isValue = (path: string): boolean => values.size > 0 && isWithinAny(values, realPath(path));
     const withEntities = ordered
       .filter((file) => !isValue(file))
       .map((file) => ({ file, tree: this.#trees.get(file)?.tree }));
@@ -109,9 +115,9 @@ export class ValueFiles {
    * The real paths that a tag includes: the file or folder, and the targets of its links that lie outside it. Undefined if it
    * cannot be read.
    */
-  #takenBy(file: string, { tag, path }: TaggedPath): readonly string[] | undefined {
+  #includedPaths(file: string, { tag, path }: TaggedPath): readonly string[] | undefined {
     const find = (): readonly string[] => {
-      const real = this.#realOf(new Place(file, path, 'file'));
+      const real = this.#realOf(new TagTarget(file, path, 'file'));
       if (tag === '!file') return [real];
       const sources = this.#listingOf(file, path, real).entries.flatMap((entry) => ('real' in entry ? entry.real : []));
       return [real, ...sources.filter((source) => !source.startsWith(real + sep))];
@@ -123,7 +129,7 @@ export class ValueFiles {
   readerFor(file: string): FileReader | undefined {
     if (!isInFolder(file)) return undefined;
     return ({ tag, path }) => {
-      const place = new Place(file, path, tag === '!file' ? 'file' : 'folder');
+      const place = new TagTarget(file, path, tag === '!file' ? 'file' : 'folder');
       const real = this.#realOf(place);
       const read = () =>
         tag === '!file' ? this.#storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
@@ -132,10 +138,10 @@ export class ValueFiles {
     };
   }
 
-  #realOf(place: Place): string {
+  #realOf(place: TagTarget): string {
     if (isAbsolute(place.path)) throw place.refusal('is an absolute path');
-    const real = place.attempt(() => this.#surroundings.realFolder(beside(place.file, place.path)));
-    if (this.#surroundings.isInFleet(real)) return real;
+    const real = place.attempt(() => this.#context.realFolder(beside(place.file, place.path)));
+    if (this.#context.isInGivenFolders(real)) return real;
     throw place.refusal(
       `leads outside the folder that -f has named, to ${real}`,
       'Move the file into that folder, or name a folder that contains both files.',
@@ -143,22 +149,22 @@ export class ValueFiles {
   }
 
   #listingOf(file: string, path: string, real: string): FolderListing {
-    const place = new Place(file, path, 'folder');
+    const place = new TagTarget(file, path, 'folder');
     if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
     if (realPath(file).startsWith(join(real, sep)))
       throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
-    return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#surroundings)));
+    return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#context)));
   }
 
-  #storeFile(place: Place, real: string): StoredValue {
+  #storeFile(place: TagTarget, real: string): StoredValue {
     const bytes = readBytes(place, real);
-    refuseGap(this.#surroundings.git.gapsIn(dirname(real)).find(({ path }) => path === real));
+    refuseGap(this.#context.git.gapsIn(dirname(real)).find(({ path }) => path === real));
     const isInline = bytes.length <= inlineBytesMax && isText(bytes);
     const value = isInline ? bytes.toString() : referenceValue({ type: 'file', root: buildFile(bytes, addBlock) });
     return { value, suspects: suspectsOf(bytes) };
   }
 
-  #storeFolder(place: Place, { entries, bare, ignored }: FolderListing): StoredValue {
+  #storeFolder(place: TagTarget, { entries, bare, ignored }: FolderListing): StoredValue {
     const problem = namesProblem(entries.map(({ path }) => path));
     if (problem !== undefined) throw place.undeliverable(problem);
     if (entries.length + bare.length === 0)
@@ -170,7 +176,7 @@ export class ValueFiles {
     const stored = entries.map((entry): FolderEntry => {
       if (!('real' in entry)) return entry;
       const { path, type, real } = entry;
-      const bytes = readBytes(new Place(place.file, `${place.path}/${path}`, 'file'), real);
+      const bytes = readBytes(new TagTarget(place.file, `${place.path}/${path}`, 'file'), real);
       suspects.push(...suspectsOf(bytes, path));
       return { path, type, size: bytes.length, hash: buildFile(bytes, addBlock) };
     });
@@ -179,7 +185,7 @@ export class ValueFiles {
 
   /** The paths below a folder that are in the git index, but missing or misrepresented in the working tree. */
   gapsBelow(folder: string): readonly CheckoutGap[] {
-    return this.#surroundings.git.gapsBelow(realPath(folder));
+    return this.#context.git.gapsBelow(realPath(folder));
   }
 
   hasReadIn(folder: string): boolean {
@@ -204,11 +210,11 @@ interface StoredValue {
 }
 
 /** Whether the path, or a folder above it, is among these. */
-const isAmong = (paths: ReadonlySet<string>, path: string): boolean =>
-  paths.has(path) || (path !== dirname(path) && isAmong(paths, dirname(path)));
+const isWithinAny = (paths: ReadonlySet<string>, path: string): boolean =>
+  paths.has(path) || (path !== dirname(path) && isWithinAny(paths, dirname(path)));
 
 /** The path of a `!file` or `!folder` tag. It builds the errors about that path. */
-class Place {
+class TagTarget {
   readonly name: string;
   readonly file: string;
   readonly path: string;
@@ -239,7 +245,7 @@ class Place {
   }
 }
 
-function readBytes(place: Place, real: string): Buffer {
+function readBytes(place: TagTarget, real: string): Buffer {
   const stat = place.attempt(() => statSync(real));
   if (!stat.isFile()) throw place.refusal('is not a regular file');
   if (stat.size > fileBytesMax)

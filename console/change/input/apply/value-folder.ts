@@ -20,7 +20,7 @@ import { type GitStatus, refuseGap } from './git-status.js';
 
 /** Git's own files, and the copies behind the links of a mounted ConfigMap. They are never delivered. */
 const plumbing = /^\.(?:git|gitkeep|keep|gitignore|gitattributes|gitmodules)$|^\.\.(?:data|\d{4}_[\d_.]+)$/;
-const keepers = ['.gitkeep', '.keep', '.gitignore'];
+const keepMarkers = ['.gitkeep', '.keep', '.gitignore'];
 
 /** Files that tools leave behind. They are delivered only if git tracks them. */
 const leftovers = [
@@ -37,11 +37,11 @@ const isLeftover = (name: string, siblings: readonly string[]): boolean =>
   (mergeCopy.test(name) && siblings.includes(name.replace(mergeCopy, '')));
 
 /** Whether a folder with these entries has no content, and no marker such as `.gitkeep` that shows it is empty on purpose. */
-export const isBare = (names: readonly string[]): boolean =>
-  names.every((name) => (plumbing.test(name) || isLeftover(name, names)) && !keepers.includes(name));
+export const isUnmarkedEmptyFolder = (names: readonly string[]): boolean =>
+  names.every((name) => (plumbing.test(name) || isLeftover(name, names)) && !keepMarkers.includes(name));
 
 /** The first name that is not valid UTF-8. Node replaces the invalid bytes, so such a file cannot be opened. */
-export const undecodedAmong = (folder: string, names: readonly string[]): string | undefined =>
+export const firstNonUtf8Name = (folder: string, names: readonly string[]): string | undefined =>
   names.find((name) => name.includes('\ufffd') && !lstatSync(join(folder, name), { throwIfNoEntry: false }));
 
 export type ListedEntry =
@@ -56,10 +56,10 @@ export interface FolderListing {
   readonly ignored: readonly string[];
 }
 
-export interface Surroundings {
+export interface FolderContext {
   readonly git: Pick<GitStatus, 'isTracked' | 'isIgnored' | 'isIgnoredBelow' | 'isExecutable' | 'gapsIn'>;
   /** Whether a real path lies within the folders given with `-f`. */
-  readonly isInFleet: (real: string) => boolean;
+  readonly isInGivenFolders: (real: string) => boolean;
   /**
    * Resolves a folder to its real path. The result is cached, so that switching a link during the read cannot mix two versions.
    */
@@ -69,8 +69,8 @@ export interface Surroundings {
 /** A folder that cannot be delivered. The message continues a sentence about the folder. */
 export class FolderProblem extends Error {}
 
-/** Returns a resolver for {@link Surroundings.realFolder}. */
-export function steadyFolders(): Surroundings['realFolder'] {
+/** Returns a resolver for {@link FolderContext.realFolder}. */
+export function cachingFolderResolver(): FolderContext['realFolder'] {
   const known = new Map<string, string>();
   const realOf = (path: string): string =>
     cached(known, path, () =>
@@ -80,8 +80,8 @@ export function steadyFolders(): Surroundings['realFolder'] {
 }
 
 /** @param real the real path of the folder. @throws FolderProblem, or the error of the system */
-export function listFolder(real: string, surroundings: Surroundings): FolderListing {
-  return new FolderWalk(real, surroundings).listing();
+export function listFolder(real: string, context: FolderContext): FolderListing {
+  return new FolderWalk(real, context).listing();
 }
 
 interface Place {
@@ -96,7 +96,7 @@ const placesMax = 4 * folderFilesMax;
 
 class FolderWalk {
   readonly #top: string;
-  readonly #surroundings: Surroundings;
+  readonly #context: FolderContext;
   readonly #entries: ListedEntry[] = [];
   readonly #bare: string[] = [];
   readonly #ignored: string[] = [];
@@ -108,9 +108,9 @@ class FolderWalk {
   readonly #reals = new Map<string, string>();
   #bytes = 0;
 
-  constructor(top: string, surroundings: Surroundings) {
+  constructor(top: string, context: FolderContext) {
     this.#top = top;
-    this.#surroundings = surroundings;
+    this.#context = context;
   }
 
   listing(): FolderListing {
@@ -135,7 +135,7 @@ class FolderWalk {
     if (found.size > fileBytesMax) throw new FolderProblem(`${path} has more than ${fileBytesMax / 2 ** 20} MiB`);
     this.#bytes += found.size;
     if (this.#bytes > folderBytesMax) throw new FolderProblem(`it has more than ${folderBytesMax / 2 ** 20} MiB`);
-    this.#push({ path, real, type: this.#surroundings.git.isExecutable(real, found.mode) ? 'executable' : 'file' });
+    this.#push({ path, real, type: this.#context.git.isExecutable(real, found.mode) ? 'executable' : 'file' });
   }
 
   #push(entry: ListedEntry): void {
@@ -144,19 +144,19 @@ class FolderWalk {
   }
 
   #addFolder({ path, real, above }: Place): void {
-    const { git } = this.#surroundings;
+    const { git } = this.#context;
     if (above.includes(real)) throw new FolderProblem(`the link ${path} leads back to a folder above it`);
     if (path.split('/').length > folderDepthMax)
       throw new FolderProblem(`${path} is more than ${folderDepthMax} levels deep`);
     refuseGap(git.gapsIn(real)[0]);
     const names = readdirSync(real).sort();
-    const undecoded = undecodedAmong(real, names);
+    const undecoded = firstNonUtf8Name(real, names);
     if (undecoded !== undefined) throw new FolderProblem(`the name ${join(path, undecoded)} is not UTF-8`);
-    if (path !== '' && names.some((name) => keepers.includes(name))) this.#kept.push(path);
+    if (path !== '' && names.some((name) => keepMarkers.includes(name))) this.#kept.push(path);
     const wanted = names.filter(
       (name) => !plumbing.test(name) && (!isLeftover(name, names) || git.isTracked(join(real, name))),
     );
-    if (wanted.length === 0 && isBare(names)) this.#bare.push(path);
+    if (wanted.length === 0 && isUnmarkedEmptyFolder(names)) this.#bare.push(path);
     for (const name of wanted) {
       const inner = { path: path === '' ? name : `${path}/${name}`, real: join(real, name), above: [...above, real] };
       if (git.isIgnored(inner.real)) this.#ignored.push(inner.path);
@@ -165,14 +165,14 @@ class FolderWalk {
   }
 
   #addLink(place: Place): void {
-    const { git, isInFleet, realFolder } = this.#surroundings;
+    const { git, isInGivenFolders, realFolder } = this.#context;
     const { path } = place;
     const target = readlinkSync(place.real);
     const written = isAbsolute(target) ? target : `${dirname(place.real)}${sep}${target}`;
     const real = tryOr(() => realFolder(written), undefined);
     const inner = innerTarget({ path, target }, this.#types);
     const isInner = inner !== undefined && this.#reals.get(inner) === real;
-    if (isInner || real === undefined || !isInFleet(real) || git.isIgnoredBelow(this.#top, real))
+    if (isInner || real === undefined || !isInGivenFolders(real) || git.isIgnoredBelow(this.#top, real))
       return this.#push({ path, type: 'link', target });
     // The site gets a copy instead of this link, so other links may point to it or through it.
     this.#types.delete(path);

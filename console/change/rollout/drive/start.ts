@@ -26,7 +26,7 @@ export async function startRollout(
   requestId?: string,
 ): Promise<StagedRollout> {
   const { input, bakeMs, tolerate, retry, replaces, undoes } = planned;
-  const { steps, plan } = await afterWindows(client, planned);
+  const { steps, plan } = await writeWindowsFirst(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
@@ -44,7 +44,7 @@ export async function startRollout(
  * Writes the changes of windows at once, and returns the remaining steps. In the rollout, those changes would keep their
  * routers locked for days.
  */
-async function afterWindows(client: ApiClient, { steps, planned: { plan } }: PlannedRollout) {
+async function writeWindowsFirst(client: ApiClient, { steps, planned: { plan } }: PlannedRollout) {
   const isWindow = steps.map(changesWindowOnly);
   if (isWindow.every(Boolean)) return { steps, plan };
   const windows = plan.writes.filter((_, at) => isWindow[at]);
@@ -64,7 +64,7 @@ const windowsAtOnceMax = 64;
 const largeStartMs = 60_000;
 
 /** The last rollout, if a command with this request id has completed it. */
-export async function completedUnder(
+export async function rolloutCompletedByRequest(
   client: ApiClient,
   { lastRollout }: NodeStatus,
   requestId: string | undefined,

@@ -155,13 +155,14 @@ export function warningsOf(
     ...(unread.length > 0
       ? [`the new data of ${unread.join(', ')} has changed no file on any online router; check that a rule reads it`]
       : []),
-    ...(outcome === 'unconfirmed' ? [`nobody has confirmed the change: ${silenceText(summary, unadopted)}`] : []),
+    ...(outcome === 'unconfirmed' ? [`nobody has confirmed the change: ${unconfirmedReason(summary, unadopted)}`] : []),
   ];
 }
 
-function silenceText({ counts, unconfirmed }: WriteOutcome['summary'], unadopted: readonly string[]): string {
+function unconfirmedReason({ counts, unconfirmed }: WriteOutcome['summary'], unadopted: readonly string[]): string {
   const { applied, received, superseded = 0, offline } = counts;
-  if (counts.waiting) return 'its routers wait for their windows. `quorate routers retry ID` applies it on one at once';
+  if (counts.waiting)
+    return 'its routers wait for their windows. `quorate routers retry ID` applies it on one router immediately';
   if (applied + received + superseded > 0 && !unconfirmed) return 'no router reports that it runs it';
   if (unadopted.length > 0) return 'the routers that are online have not been adopted yet';
   return offline > 0 ? 'none of the routers that it concerns is online' : 'it concerns no router';

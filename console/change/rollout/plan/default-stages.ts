@@ -32,20 +32,20 @@ export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): P
 }
 
 /** Whether the change affects what more than one router runs. If not, stages would protect no router. */
-export function concernsSeveral({ before, after }: Pick<Change, 'before' | 'after'>): boolean {
+export function affectsSeveralRouters({ before, after }: Pick<Change, 'before' | 'after'>): boolean {
   return routerEffects(before, after).size > 1;
 }
 
 /** Whether the change affects several routers, and at least one of them could test new data, now or when it is back online. */
-export function hasTester(change: Change): boolean {
+export function hasRouterToTestOn(change: Change): boolean {
   const effects = routerEffects(change.before, change.after);
-  const takesPart = takesPartIn(change);
+  const takesPart = handlerLookup(change);
   return effects.size > 1 && effects.entries().some(([id, { changedTypes }]) => takesPart(id, changedTypes));
 }
 
 /** Whether several routers lose all their services, and at least one of them could report the harm. */
-export function showsLoss(change: Change, cutOff: readonly string[]): boolean {
-  const takesPart = takesPartIn(change);
+export function canDetectServiceLoss(change: Change, cutOff: readonly string[]): boolean {
+  const takesPart = handlerLookup(change);
   return cutOff.length > 1 && cutOff.some((id) => takesPart(id));
 }
 
@@ -53,7 +53,7 @@ export function showsLoss(change: Change, cutOff: readonly string[]): boolean {
 export function stopRefusal(change: Change): QuorateError | null {
   const { before, after, routers } = change;
   const { appliedOf, isInService } = fleetOf(routers);
-  const takesPart = takesPartIn(change);
+  const takesPart = handlerLookup(change);
   const { stopped } = affectedRouters(before, after, ignoresSuccessor(appliedOf, true));
   const touched = touchedTypesIn(change);
   // A router that runs without an entity has no config to lose, but its programs stop if it is created as disabled.
@@ -71,7 +71,7 @@ const isUnheard = ({ online, protocolVersion }: RouterView): boolean => !online 
  * type). A router without a report is assumed to have one, unless another router is known to have a config of that type without
  * any handler.
  */
-export function takesPartIn({
+export function handlerLookup({
   before,
   after,
   routers,

@@ -94,7 +94,7 @@ export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]
  * Returns warnings about the config types and paths that the new rules no longer cover. A typo in a type or a path may pass
  * every check on a site.
  */
-export function droppedByRules(change: ModelChange): readonly string[] {
+export function droppedCoverageWarnings(change: ModelChange): readonly string[] {
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];
   const [had, has] = [configsIn(change.before), configsIn(change.after)];

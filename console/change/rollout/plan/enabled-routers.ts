@@ -27,7 +27,7 @@ import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { settledRouters } from '../../../client/read-routers.js';
 import { allRunningConfigs } from '../../../client/read-running.js';
-import { takesPartIn } from './default-stages.js';
+import { handlerLookup } from './default-stages.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 type Models = Pick<FleetChange, 'before' | 'after'>;
@@ -70,7 +70,7 @@ export async function enablingRefusal(client: ApiClient, change: Models): Promis
   for (const [id, arrivals] of Map.groupBy(arrivalsOf(fleet, returning), (each) => each.id)) {
     const trials = byConfig.get(id) ?? [];
     if (trials.some(mayCount)) continue;
-    const untried = await untriedAmong(client, arrivals, stored.get(id));
+    const untried = await untriedArrivals(client, arrivals, stored.get(id));
     if (untried.length > 1) return enablingError(untried, `the config ${wanted.get(id)?.name ?? id}`, trials);
     single.push(...untried);
   }
@@ -84,7 +84,7 @@ export async function enablingRefusal(client: ApiClient, change: Models): Promis
   return null;
 }
 
-async function untriedAmong(
+async function untriedArrivals(
   client: ApiClient,
   arrivals: readonly Arrival[],
   config: Entity | undefined,
@@ -125,7 +125,7 @@ async function withoutCanary(
 /** The configs for which the returning routers have a rule or a handler. */
 function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arrival[] {
   const routers = change.routers.map((view) => (returning.has(view.id) ? { ...view, refused: null } : view));
-  const takesPart = takesPartIn({ ...change, routers });
+  const takesPart = handlerLookup({ ...change, routers });
   return [...newDataByRouter(change.before, change.after)]
     .flatMap(([router, configs]) => (returning.has(router) ? configs.map((config) => ({ router, ...config })) : []))
     .filter(({ router, type }) => takesPart(router, [type]));

@@ -63,7 +63,7 @@ function footprintOfRollout({ writes, details }: UnfinishedRollout, model: Footp
 }
 
 /** Describes an entity that the steps write and the rollout has locked; undefined if there is none. */
-export function lockedPart(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
+export function lockConflict(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
   const keys = new Set(unfinished.details.entities);
   const own = steps
     .filter(({ entity }) => keys.has(entityKey(entity)))
@@ -91,7 +91,7 @@ export function lockRefusal(rollouts: readonly UnfinishedRollout[], change: Chan
       unfinished.writes?.flatMap(({ kind, id, shared }) => (kind === 'config' && !shared ? id : [])),
     );
     const config = added.find((id) => unstable.has(id));
-    const shared = lockedPart(unfinished, change) ?? (config && `the config ${config}`);
+    const shared = lockConflict(unfinished, change) ?? (config && `the config ${config}`);
     if (shared !== undefined) return overlapError(unfinished.rollout, shared);
   }
   return null;

@@ -25,7 +25,7 @@ export interface WantedModel {
   readonly isOwnConfig?: ((id: string) => boolean) | undefined;
 }
 
-export interface Standing {
+export interface RolloutComparison {
   readonly unfinished: UnfinishedRollout;
   /**
    * The entities to which the rollout gives the same values as the files. For a router, this may cover only some config
@@ -43,10 +43,10 @@ export interface Standing {
 const byKey = (entities: readonly Entity[]) => new Map(entities.map((each) => [entityKey(each), each]));
 
 /** Compares the files with one rollout. A rollout that is being undone, or whose plan is unknown, delivers nothing. */
-export function standingOf(
+export function compareWithRollout(
   unfinished: UnfinishedRollout,
   { held, after, described, isOwnConfig }: WantedModel,
-): Standing {
+): RolloutComparison {
   const { rollout, details, writes = [] } = unfinished;
   const keys = new Set(details.entities);
   const locked = (model: readonly Entity[]) => model.filter((each) => keys.has(entityKey(each))).map(withoutStagedData);
@@ -100,19 +100,19 @@ function isSame(
 export function withoutDelivered(
   plan: ApplyPlan,
   before: readonly Entity[],
-  standings: readonly Standing[],
-  aborted: readonly Standing[] = [],
+  comparisons: readonly RolloutComparison[],
+  aborted: readonly RolloutComparison[] = [],
 ): ApplyPlan {
   const deliveries = Map.groupBy(
-    [...standings, ...aborted].flatMap(({ delivered }) => [...delivered]),
+    [...comparisons, ...aborted].flatMap(({ delivered }) => [...delivered]),
     ([key]) => key,
   );
   if (!plan.writes.some(({ entity }) => deliveries.has(entityKey(entity)))) return plan;
   const rest = new Map(
     plan.writes.map((step) => {
       const key = entityKey(step.entity);
-      const isOwn = changesWindowOnly(step) && ![...standings, ...aborted].some(({ windows }) => windows.has(key));
-      return [step, isOwn ? step : restOf(step, deliveries.get(key) ?? [])];
+      const isOwn = changesWindowOnly(step) && ![...comparisons, ...aborted].some(({ windows }) => windows.has(key));
+      return [step, isOwn ? step : undeliveredPartOf(step, deliveries.get(key) ?? [])];
     }),
   );
   const model = byKey(before);
@@ -145,7 +145,10 @@ export function withoutDelivered(
   return { ...plan, steps, writes, notes, after: [...model.values()] };
 }
 
-function restOf(step: Step, deliveries: readonly (readonly [string, readonly string[] | 'whole'])[]): Step | undefined {
+function undeliveredPartOf(
+  step: Step,
+  deliveries: readonly (readonly [string, readonly string[] | 'whole'])[],
+): Step | undefined {
   const parts = deliveries.map(([, part]) => part);
   if (parts.length === 0) return step;
   if (parts.includes('whole') || step.before === null) return undefined;
@@ -159,7 +162,7 @@ function restOf(step: Step, deliveries: readonly (readonly [string, readonly str
 export function stillChangingWarning({
   unfinished: { rollout },
   contradicted: [first, ...others],
-}: Standing): string[] {
+}: RolloutComparison): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : ` and ${plural(others.length, 'other entity')}`;
   return [

@@ -29,17 +29,23 @@ import type { Step } from '../../reconcile/step.js';
 import type { DriveSettings } from '../drive/drive.js';
 import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';
 import { blindSpotWarnings } from './blind-spots.js';
-import { concernsSeveral, hasTester, impliedPolicy, showsLoss, stopRefusal } from './default-stages.js';
+import {
+  affectsSeveralRouters,
+  canDetectServiceLoss,
+  hasRouterToTestOn,
+  impliedPolicy,
+  stopRefusal,
+} from './default-stages.js';
 import { newRulesIn, withDeliveredRules } from './delivered-rules.js';
 import type { Change } from './edit-plan.js';
 import { lockRefusal, startRefusal } from './in-the-way.js';
 import { type LostServices, lossText, lostServices } from './lost-services.js';
-import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
+import { atOnceRefusal, impactOf, mayServeManualFiles, planWithinPolicy, usesStages } from './policy.js';
 import { firstConfigsError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import type { StagePlan } from './stage-plan.js';
-import { stageSlipRefusal } from './stage-selectors.js';
+import { stageTypoRefusal } from './stage-selectors.js';
 
 /** The rollout policy and the unfinished rollouts, which every write has to respect. */
 export interface RolloutState {
@@ -138,7 +144,7 @@ export async function planDelivery(
   const withLoss = (plan: Delivery): Delivery =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
   const isFlexible = staging?.isImplied === true && staging.isOptional === true && replacement === undefined;
-  const isSmall = isFlexible && (lost?.cutOff.length ?? 0) < 2 && !concernsSeveral(change);
+  const isSmall = isFlexible && (lost?.cutOff.length ?? 0) < 2 && !affectsSeveralRouters(change);
   if (staging == null || change.steps.length === 0 || isSmall)
     return withLoss(await planAtOnce(state, change, options));
 
@@ -149,7 +155,7 @@ export async function planDelivery(
   );
   const fleet = { ...change, ...staging, routers, tested, at: staging.now ? undefined : state.leader.at };
   const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
-  const cutOff = isFlexible && !showsLoss(fleet, losing) ? [] : losing;
+  const cutOff = isFlexible && !canDetectServiceLoss(fleet, losing) ? [] : losing;
   const input = {
     ...fleet,
     policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
@@ -158,13 +164,13 @@ export async function planDelivery(
     lacksContents: !state.leader.gates.includes('contents'),
   };
   const isWanted = isFlexible
-    ? hasTester(fleet)
+    ? hasRouterToTestOn(fleet)
     : policy === null || replacement !== undefined || usesStages(input, { isBlocked: blocked !== null });
   // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
   const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
   if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
     return withLoss(atOnce);
-  const slip = stageSlipRefusal({ ...fleet, policy });
+  const slip = stageTypoRefusal({ ...fleet, policy });
   if (slip !== null) return refused(slip);
   const failures = replacement?.failures ?? (await readFailures(state));
   try {
@@ -180,7 +186,7 @@ export async function planDelivery(
         retry: input.retry,
         planned,
         replaces: replacement?.replaces,
-        beginsAt: beginningsOf(planned, fleet),
+        beginsAt: stageStartTimes(planned, fleet),
       };
       const warnings = [
         ...(policy === null ? stageWarnings(planned, routers) : []),
@@ -201,7 +207,7 @@ export async function planDelivery(
   return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
 }
 
-function beginningsOf({ plan }: StagePlan, { after, routers, bakeMs, at }: FleetChange & Pick<Staging, 'bakeMs'>) {
+function stageStartTimes({ plan }: StagePlan, { after, routers, bakeMs, at }: FleetChange & Pick<Staging, 'bakeMs'>) {
   const [entities, { isOnline }] = [routersById(after), fleetOf(routers)];
   const windows = plan.stages.map((ids) => ids.filter(isOnline).map((id) => windowsOf(entities.get(id))));
   return at === undefined ? undefined : stageBeginnings(windows, bakeMs, at);
@@ -295,7 +301,7 @@ async function planAtOnce(
     : staging?.isImplied && stopRefusal({ before, after, routers, sizes: staging.sizes });
   if (refusal) return refused(refusal);
   const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
-  const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
+  const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeManualFiles(view) ? view.id : []));
   if (missed && running.length > (policy ?? impliedPolicy({ ...change, ...missed, routers })).allowance.limit)
     return refused(firstConfigsError(running));
   const effects = routerEffects(before, after);
@@ -304,7 +310,10 @@ async function planAtOnce(
   const stops = `this STOPS ${stopping.length} ${nounOf(stopping, routers)}s`;
   const gives = `this gives ${running.length} running routers`;
   const warnings = [
-    ...naming(away, (names) => `no online router gets the new data; it waits, untried, for the return of ${names}`),
+    ...naming(
+      away,
+      (names) => `no online router gets the new data; it stays untested until a router comes back online: ${names}`,
+    ),
     ...naming(stopping, (names) => `${stops} (${names}): they are disabled, deleted or left without a config`),
     ...naming(
       running.length > limit ? running : [],

@@ -58,7 +58,7 @@ export function usesStages(
   const able = change.routers.filter((view) =>
     changed.includes(view.id)
       ? Boolean(reportOf(view)?.programs.length)
-      : mayServeByHand(view, effects.get(view.id)?.changedTypes ?? []),
+      : mayServeManualFiles(view, effects.get(view.id)?.changedTypes ?? []),
   );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
   return !isBlocked && able.some(({ online }) => online);
@@ -68,7 +68,7 @@ export function usesStages(
  * Whether a program of the router may be serving from files that were written by hand, which its first config would replace.
  * The commands therefore guard a first config, although the leader allows it at once.
  */
-export function mayServeByHand(view: RouterView, among?: readonly string[]): boolean {
+export function mayServeManualFiles(view: RouterView, among?: readonly string[]): boolean {
   const mayServe = ({ types, lostTypes }: ProgramReport): boolean =>
     types.some((type) => among?.includes(type) !== false && !lostTypes.includes(type));
   return isInService(view) && view.refused === null && reportOf(view)?.programs.some(mayServe) === true;

@@ -17,7 +17,7 @@ export function nounOf(ids: readonly string[], routers: FleetChange['routers']):
 export const enforced = (policy: FleetChange['policy']) => (policy?.isImplied ? null : (policy ?? null));
 
 /** The flags that write a change at once. */
-export const withoutStagesUnder = (policy: FleetChange['policy']): string =>
+export const noStagesFlags = (policy: FleetChange['policy']): string =>
   enforced(policy) ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
 
 export function tooManyStoppedError(
@@ -78,9 +78,9 @@ export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): Qu
 }
 
 /** Adds `--stages none` to the remedy of a refusal that only the default stages cause. */
-export function namingNoStages(refusal: QuorateError): QuorateError {
+export function withNoStagesRemedy(refusal: QuorateError): QuorateError {
   const { remedy } = refusal;
-  const flag = withoutStagesUnder(null);
+  const flag = noStagesFlags(null);
   if (remedy.includes(flag)) return refusal;
   return QuorateError.fromWire({
     ...refusal.toWire(),
@@ -96,7 +96,7 @@ export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy
 /** The ways to make a change that no online router can try, the safest first. */
 export function noCanaryRemedy(offline: readonly string[], planned: FleetChange['policy']): string {
   const policy = enforced(planned);
-  const atOnce = `To give the change to all routers at once, add ${withoutStagesUnder(policy)}${policy ? ', which needs admin access' : ''}.`;
+  const atOnce = `To give the change to all routers at once, add ${noStagesFlags(policy)}${policy ? ', which needs admin access' : ''}.`;
   if (offline.length === 0) return `See \`quorate routers\`. ${atOnce}`;
   const wait = `Repeat the command when ${offline.length > 1 ? 'one of ' : ''}${namesText(offline, offline.length)} is online: see \`quorate routers\`.`;
   const slowly = policy

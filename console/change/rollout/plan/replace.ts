@@ -134,7 +134,7 @@ export function replacementWarnings(
       ? ''
       : `. What it has written for ${untouched.join(', ')} stays, because the files say the same`;
   return [
-    `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get that of the files${staying}`,
+    `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; ${fate} until they get the data of these files${staying}`,
     ...indirectHarmWarnings(progress),
   ];
 }

@@ -41,7 +41,7 @@ import type { Step } from '../../reconcile/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
 import { ruleTrialsIn } from './delivered-rules.js';
 import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
-import { noCanaryRemedy, tooManyStoppedError, withoutStagesUnder } from './refusal-text.js';
+import { noCanaryRemedy, noStagesFlags, tooManyStoppedError } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
 /** The stalled rollout that a change replaces. */
@@ -105,7 +105,7 @@ export interface Placed {
 export function planStages(given: StageInput): StagePlan | null {
   const input = { ...given, sizes: withoutFinalAll(given.sizes, given.after) };
   const placed = placeSteps(input);
-  const withoutStages = withoutStagesUnder(input.policy);
+  const withoutStages = noStagesFlags(input.policy);
   const views = new Map(input.routers.map((view) => [view.id, view]));
   const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byText);
   const staged = Map.groupBy(

@@ -13,7 +13,7 @@ import type { FleetChange } from './split-stages.js';
  * Only exclusions are checked, because a typo in any other term just makes the stage smaller. The policy's own stages are not
  * checked.
  */
-export function stageSlipRefusal({ sizes, after, policy }: Omit<FleetChange, 'routers'>): QuorateError | null {
+export function stageTypoRefusal({ sizes, after, policy }: Omit<FleetChange, 'routers'>): QuorateError | null {
   const accepted = new Set(policy ? parseStages(policy.stages)?.map(({ text }) => text) : []);
   for (const size of sizes) {
     if (size.type !== 'selector' || accepted.has(size.text)) continue;

@@ -1,9 +1,9 @@
 /** Which changes the default stages guard. */
 import test from 'ava';
 import {
-  hasTester,
+  canDetectServiceLoss,
+  hasRouterToTestOn,
   impliedPolicy,
-  showsLoss,
   stopRefusal,
 } from '../../../../../console/change/rollout/plan/default-stages.js';
 import { type StageFlags, stagingOf } from '../../../../../console/change/rollout/plan/stage-flags.js';
@@ -51,9 +51,9 @@ const fleets: readonly (readonly [fleet: readonly Kind[], isStaged: boolean, may
 ];
 for (const [fleet, isStaged, mayAllStop] of fleets)
   test(`${fleet.join(', ')}: new data is ${isStaged ? 'staged' : 'written at once'}, and a stop is ${mayAllStop ? 'allowed' : 'refused'}`, (t) => {
-    t.is(hasTester(changeIn(fleet, () => [config('web', 81)])), isStaged);
+    t.is(hasRouterToTestOn(changeIn(fleet, () => [config('web', 81)])), isStaged);
     const retagged = changeIn(fleet, (routers) => routers.map(({ id }) => router(id, ['web'], 'lab')));
-    t.deepEqual([hasTester(retagged), stopRefusal(retagged)], [false, null]);
+    t.deepEqual([hasRouterToTestOn(retagged), stopRefusal(retagged)], [false, null]);
     for (const spec of [{ configs: [] }, { configs: ['web'], disabled: true }]) {
       const stop = changeIn(fleet, (routers) => routers.map(({ id }) => entity('router', id, spec)));
       t.is(stopRefusal(stop)?.code, mayAllStop ? undefined : 'check-failed');
@@ -62,7 +62,7 @@ for (const [fleet, isStaged, mayAllStop] of fleets)
 
 test('a loss of services is staged only if it hits several routers, of which one reports', (t) => {
   const shows = (fleet: readonly Kind[], ...cutOff: string[]) =>
-    showsLoss(
+    canDetectServiceLoss(
       changeIn(fleet, () => []),
       cutOff,
     );

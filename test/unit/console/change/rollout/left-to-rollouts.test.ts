@@ -1,7 +1,7 @@
 /** What `apply` leaves to an unfinished rollout, and what it writes itself. */
 import test from 'ava';
 import type { Step } from '../../../../../console/change/reconcile/step.js';
-import { standingOf, withoutDelivered } from '../../../../../console/change/rollout/plan/left-to-rollouts.js';
+import { compareWithRollout, withoutDelivered } from '../../../../../console/change/rollout/plan/left-to-rollouts.js';
 import { configIdsOf } from '../../../../../messaging/wire/kinds/config.js';
 import { entityKey } from '../../../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
@@ -32,7 +32,11 @@ function restOf({ rollout, files, pruned, isAborted, isUndoing }: Given): string
   const after = change.after.filter(({ id }) => id !== pruned);
   const running = unfinishedOf(held, rollout);
   const unfinished = isUndoing ? { ...running, rollout: { ...running.rollout, state: 'undoing' as const } } : running;
-  const standing = standingOf(unfinished, { held, after, described: new Set([...files, ...deleted].map(entityKey)) });
+  const standing = compareWithRollout(unfinished, {
+    held,
+    after,
+    described: new Set([...files, ...deleted].map(entityKey)),
+  });
   const plan = { steps, writes: steps, after, notes: [], unchanged: 0 };
   const { writes } = withoutDelivered(plan, held, isAborted ? [] : [standing], isAborted ? [standing] : []);
   const rest = writes.map(({ entity }) => (entity.kind === 'router' ? `a(${configIdsOf(entity)})` : entity.id));
