@@ -124,7 +124,7 @@ function startRollout(
   for (const [key, own] of writes) {
     const [first] = own;
     if (first === undefined) continue;
-    const holder = others.length > 0 && holderAgainst(store, others, key, partIn(own));
+    const holder = others.length > 0 && blockingRollout(store, others, key, partIn(own));
     if (holder) return lockedBy(holder, first);
     if (!isCurrent(store, first))
       return {
@@ -165,7 +165,7 @@ function remove(store: ModelStore, { id }: StagedRollout): void {
  * Returns the rollout whose lock blocks a write of the entity `key`.
  * @param part the references that the write changes, or null if it changes anything else
  */
-function holderAgainst(
+function blockingRollout(
   store: Pick<ModelStore, 'record'>,
   rollouts: readonly StagedRollout[],
   key: string,
@@ -216,13 +216,13 @@ export function rolloutConflict(
   const held = store.get(subject.kind, subject.id);
   const [had, wanted] = [held ?? { spec: {} }, { spec: subject.spec ?? {} }];
   const isPart = command.type === 'update' && setsOnly(command.patch, 'configs');
-  const own = holderAgainst(store, rollouts, entityKey(subject), isPart ? changedConfigsBetween(had, wanted) : null);
+  const own = blockingRollout(store, rollouts, entityKey(subject), isPart ? changedConfigsBetween(had, wanted) : null);
   // A new reference to a config without stable data would give the change to a router outside the stages.
   const spread = configIdsOf(wanted)
     .filter((id) => !configIdsOf(had).includes(id))
     .map((id) => ({ kind: 'config', id }))
     .find((config) => store.record('rolloutLock', entityKey(config))?.shared === false);
-  const holder = own ?? (spread && holderAgainst(store, rollouts, entityKey(spread), null));
+  const holder = own ?? (spread && blockingRollout(store, rollouts, entityKey(spread), null));
   if (holder === undefined) return undefined;
   const isFirstConfig = own === undefined && configIdsOf(had).length === 0;
   const cannotWait = subject.kind === 'router' && (isFirstConfig || retires(command, held));

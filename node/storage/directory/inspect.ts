@@ -21,7 +21,7 @@ import {
 } from '../database.js';
 import { blankHardState, mayDrop } from '../log/log-rules.js';
 import { type StateKey, StateRows, type StateValue } from '../log/state-rows.js';
-import { damagedAfterUpgrade, isFalseMark } from '../log/upgrade.js';
+import { damagedAfterUpgrade, isSpuriousDamageMark } from '../log/upgrade.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import { modelSchema, raftSchema } from '../schema.js';
 import { countByKindOf, metaOf } from '../snapshots/inspect.js';
@@ -147,7 +147,7 @@ function readRaftFacts(directory: string, database: Connection, base: DatabaseFa
     damage.push('The log has entries, but the id of its controller is missing.');
   const damagedMark = row('damaged');
   const bounds = { compactionPoint: point, lastIndex, currentTerm: hardState.term };
-  if (damagedMark !== undefined && (damage.length > 0 || !isFalseMark(database, bounds, damagedMark.sentence)))
+  if (damagedMark !== undefined && (damage.length > 0 || !isSpuriousDamageMark(database, bounds, damagedMark.sentence)))
     damage.push(`The controller was taken out of service because of this damage: ${damagedMark.sentence}`);
   const incarnation = row('incarnation') ?? 0;
   const removed = row('removed') ?? null;

@@ -7,7 +7,7 @@
  * - 0.1.0 starts without maintaining `pasts`.
  * - The write-ahead log was once preallocated through the table `layout`, which a killed process left behind.
  *
- * An inspection must not write, so it asks `damagedAfterUpgrade` and `isFalseMark` what an upgrade would leave.
+ * An inspection must not write, so it asks `damagedAfterUpgrade` and `isSpuriousDamageMark` what an upgrade would leave.
  */
 import type { Index, KnownPast } from '../../raft/types.js';
 import type { Connection } from '../database.js';
@@ -54,7 +54,7 @@ export function pastsAtStart(stored: {
 }
 
 /** Whether the mark blames the checksum of an empty entry, although every entry of the log verifies. */
-export function isFalseMark(database: Connection, bounds: LogBounds, sentence: string): boolean {
+export function isSpuriousDamageMark(database: Connection, bounds: LogBounds, sentence: string): boolean {
   const blamed = releasedMark.exec(sentence)?.[1];
   const row = blamed === undefined ? undefined : rowAt(database, Number(blamed));
   return row !== undefined && isEmptyRow(row) && damagedAfterUpgrade(database, bounds).length === 0;
@@ -68,7 +68,7 @@ function repairEmptyEntries(database: Connection, state: StateRows, bounds: LogB
   for (const [index, term] of entriesWithoutChecksum(database, bounds))
     replace.run(...toRow({ type: 'empty', index, term }));
   const mark = state.get('damaged');
-  if (mark !== undefined && isFalseMark(database, bounds, mark.sentence)) state.delete('damaged');
+  if (mark !== undefined && isSpuriousDamageMark(database, bounds, mark.sentence)) state.delete('damaged');
 }
 
 /**

@@ -16,7 +16,7 @@ import type { ReportCounter } from '../../fleet/rollouts/report-counter.js';
 import type { LeaderContext } from '../../fleet/rollouts/rollout-driver.js';
 import { RolloutTimer } from '../../fleet/rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../../fleet/rollouts/staged-rollouts.js';
-import { missingView, unansweredBy } from '../../fleet/routers/index.js';
+import { missingView, whyNotInspectable } from '../../fleet/routers/index.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
@@ -79,7 +79,7 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
           'See `quorate routers`.',
         );
       };
-      const obstacle = unansweredBy(viewOf());
+      const obstacle = whyNotInspectable(viewOf());
       const inspection = obstacle ? undefined : await routerService().inspections.ask(id, from);
       const router = viewOf();
       const { rows } = await runningConfigs(history, [router], { router: id }, undefined);
@@ -118,7 +118,7 @@ export function rolloutVerbs(
   const rolloutTimer = new RolloutTimer(context, () =>
     barrier.isOpen
       ? [
-          ...stagedRollouts.attendance((from) => leading({ from })),
+          ...stagedRollouts.timerJobs((from) => leading({ from })),
           ['policy', () => policy.noteApplied(replica())] as const,
         ]
       : [],

@@ -191,7 +191,7 @@ export class LeaderDuties {
     this.#watchStatuses();
     this.#gateKeeper.look();
     this.#housekeeper.look();
-    this.#housekeeper.watchRoom();
+    this.#housekeeper.updateCapacityAlarm();
   }
 
   #watchPeers(): void {

@@ -53,7 +53,7 @@ export class Housekeeper {
   }
 
   /** Raises or clears the alarm about the limit of all contents. */
-  watchRoom(): void {
+  updateCapacityAlarm(): void {
     const { storage, alarms } = this.#context;
     const code = 'contents-nearly-full';
     if (storage.model.contents.totalBytes() < alarmShare * contentsBytesMax) return alarms.clear(code);

@@ -57,7 +57,7 @@ export class Neighbours {
   }
 
   /** The rollout whose stage must pass before these routers get the change, because `spread` applies across rollouts. */
-  holderOf(own: StagedRollout, added: readonly string[], policy: PolicyGuard): StagedRollout | undefined {
+  blockerOf(own: StagedRollout, added: readonly string[], policy: PolicyGuard): StagedRollout | undefined {
     const { store, isDriven } = this.#deps;
     const tested = new Map<string, StagedRollout>();
     for (const other of store.unfinished()) {

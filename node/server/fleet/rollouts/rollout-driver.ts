@@ -61,7 +61,7 @@ export interface DriverDeps {
 
 const driversMax = 16;
 /** How often a rollout that waits for a window is judged. It is well below the time after which a rollout counts as not driven. */
-const restMs = 4_000;
+const waitingTickMs = 4_000;
 const reasonCharactersMax = 2_000;
 
 export class RolloutDriver {
@@ -169,7 +169,7 @@ export class RolloutDriver {
   async attend(rollout: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<void> {
     const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
     this.#undrivenMs(leading);
-    if (!needsNoClient(rollout) || this.#mayRest(rollout)) return;
+    if (!needsNoClient(rollout) || this.#maySkipTick(rollout)) return;
     await this.inTurn(leading, async () => {
       // A client may have resumed it meanwhile.
       if (needsNoClient(this.#store.find(this.id) ?? rollout)) await this.#drive(leading);
@@ -177,9 +177,9 @@ export class RolloutDriver {
   }
 
   /** Whether this tick can be skipped. A rollout can wait days for a window, and each evaluation reads all routers. */
-  #mayRest({ waiting }: StagedRollout): boolean {
+  #maySkipTick({ waiting }: StagedRollout): boolean {
     const opensInMs = (waiting?.[0]?.until ?? -Infinity) - this.#clock.now();
-    return opensInMs > restMs && this.#clock.monotonicMs() - this.#judge.drivenAtMs < restMs;
+    return opensInMs > waitingTickMs && this.#clock.monotonicMs() - this.#judge.drivenAtMs < waitingTickMs;
   }
 
   /** The rollout, if another may replace it. */
@@ -221,7 +221,7 @@ export class RolloutDriver {
     }
     const begun = await this.#deps.shared.run(async () => {
       const holder = this.#isBound(rollout)
-        ? this.#deps.neighbours.holderOf(rollout, added, leading.policy)
+        ? this.#deps.neighbours.blockerOf(rollout, added, leading.policy)
         : undefined;
       if (holder === undefined) return this.#withRoutersOf(leading, rollout, step);
       // If the blocking rollout waits for a window, detach this rollout, because a command must not wait that long.

@@ -127,7 +127,7 @@ export class StageWatch {
     timeoutMs: number,
   ): { readonly leftMs: number; readonly unheard: readonly string[] } {
     this.#waitingSinceMs = undefined;
-    if (this.windows.takeOpening()) [this.#bakingSinceMs, this.#end] = [undefined, undefined];
+    if (this.windows.takeWindowOpened()) [this.#bakingSinceMs, this.#end] = [undefined, undefined];
     this.#bakingSinceMs ??= nowMs;
     const leftMs = Math.max(0, Math.ceil(bakeMs - (nowMs - this.#bakingSinceMs)));
     if (leftMs > 0 || bakeMs === 0) {

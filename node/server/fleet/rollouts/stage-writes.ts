@@ -152,7 +152,9 @@ export class StageWrites {
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
       if (!router || !this.#hasKeys(router))
-        return this.#writeUnlessRetired(this.#keepingOthers(command, assigning.get(entityKey(subjectOf(command)))));
+        return this.#writeUnlessRetired(
+          this.#preservingConcurrentChanges(command, assigning.get(entityKey(subjectOf(command)))),
+        );
       throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
     };
     for (let from = 0; from < commands.length; from += inFlightMax)
@@ -220,7 +222,7 @@ export class StageWrites {
   }
 
   #commandAt(planned: PlannedWrite, at: number): EntityCommand {
-    const command = this.#keepingOthers(commandOf(planned, this.#stamp(at + 1)), planned);
+    const command = this.#preservingConcurrentChanges(commandOf(planned, this.#stamp(at + 1)), planned);
     const hasStagedData = planned.shared || (planned.kind === 'config' && this.#rollout.replaced !== undefined);
     return hasStagedData ? endingStages(command) : command;
   }
@@ -229,7 +231,7 @@ export class StageWrites {
    * Adjusts a write, so that a router keeps the config references that others have changed during the rollout, and stays
    * disabled if it was revoked.
    */
-  #keepingOthers(given: EntityCommand, planned: PlannedWrite | undefined): EntityCommand {
+  #preservingConcurrentChanges(given: EntityCommand, planned: PlannedWrite | undefined): EntityCommand {
     const { model } = this.#deps;
     if (given.type !== 'update' || given.kind !== 'router' || given.patch.spec === undefined) return given;
     const changedConfigs =

@@ -174,7 +174,7 @@ export class StagedRollouts {
   }
 
   /** One job for each unfinished rollout, for the timer to run. */
-  attendance(leadingAs: (operator: string) => LeaderContext): readonly (readonly [string, () => Promise<void>])[] {
+  timerJobs(leadingAs: (operator: string) => LeaderContext): readonly (readonly [string, () => Promise<void>])[] {
     return this.#store.unfinished().map((each) => [each.id, () => this.#driverOf(each.id).attend(each, leadingAs)]);
   }
 

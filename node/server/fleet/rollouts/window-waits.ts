@@ -48,13 +48,13 @@ export class WindowWaits {
    * Whether the router has completed its bake time while the stage waited. This is remembered, because the router's report does
    * not show it right after a restart.
    */
-  hasBaked(router: string, isSeenSo: boolean): boolean {
-    if (isSeenSo) this.#baked.add(router);
+  hasBaked(router: string, isBakedNow: boolean): boolean {
+    if (isBakedNow) this.#baked.add(router);
     return this.#baked.has(router);
   }
 
   /** Whether a router has stopped waiting since the last call, and needs its own bake time. */
-  takeOpening(): boolean {
+  takeWindowOpened(): boolean {
     const hasOpened = this.#hasOpened;
     this.#hasOpened = false;
     return hasOpened;

@@ -7,7 +7,7 @@
 
 export type { RouterServiceCounters, RouterServiceEvent } from './contract.js';
 export { endpointsOf, makeEndpointList } from './greeting/endpoint-list.js';
-export { unansweredBy } from './inspections.js';
+export { whyNotInspectable } from './inspections.js';
 export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
 export { knownRouterSchema, knownRouters, knownRoutersFile } from './presence/known.js';

@@ -21,7 +21,7 @@ interface Waiting {
 export const isInspection = (message: Msg): boolean => /"inspection"\s*:/.test(message.string());
 
 /** Why this router cannot be asked; undefined if it can. */
-export function unansweredBy(view: RouterView): Unanswered | undefined {
+export function whyNotInspectable(view: RouterView): Unanswered | undefined {
   const report = reportOf(view);
   if (!view.online) return 'offline';
   if (report?.rules !== undefined) return undefined;

@@ -10,7 +10,7 @@ test('the alarm about stored files is raised from 80 % of their limit, and ends 
   const keeper = new Housekeeper(context, { replica: { propose: () => t.fail() } });
   const raised = [0.79, 0.81, 0.5].map((share) => {
     store.contents.totalBytes = () => share * contentsBytesMax;
-    keeper.watchRoom();
+    keeper.updateCapacityAlarm();
     return context.alarms.list().map(({ code }) => code);
   });
   t.deepEqual(raised, [[], ['contents-nearly-full'], []]);

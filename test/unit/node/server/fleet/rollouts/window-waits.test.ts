@@ -39,7 +39,7 @@ for (const [sightings, state, needsBakeTime = false] of table)
       const opensAt = words.includes('closed') ? 9 : undefined;
       return waits.verdictOn('a', { ...facts, opensAt, verdict: verdictNamed(said) }, nowMs).state;
     });
-    t.deepEqual([states.at(-1), waits.takeOpening(), waits.takeOpening()], [state, needsBakeTime, false]);
+    t.deepEqual([states.at(-1), waits.takeWindowOpened(), waits.takeWindowOpened()], [state, needsBakeTime, false]);
   });
 
 test('an illness counts as earlier only if it began during the wait, and has lasted', (t) => {
