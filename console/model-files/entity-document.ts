@@ -183,7 +183,7 @@ export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
   if (selector !== undefined && selector !== storedSelector(entity.tags))
     throw new QuorateError(
       'invalid-config',
-      `an edit of the tag ${selectorTag} would give the config to no router, and take it from none`,
+      `an edit of the tag ${selectorTag} would not change which routers have the config`,
       "Leave the tag as it is. Change `routers` in the config's file, and use `quorate apply -f FOLDER`.",
     );
   const stored = entity.kind === 'config' ? Object(withReferences(spec, entity.spec)) : spec;

@@ -82,4 +82,4 @@ export function pausedText({ passedAt }: Pick<StagedRollout, 'passedAt'>, nowMs:
 }
 
 export const heldText = (title: string): string =>
-  `waiting for a stage of the rollout of ${title} to pass, because the policy spreads both`;
+  `waiting for a stage of the rollout of ${title} to pass, because the policy's spread applies across both rollouts`;

@@ -10,7 +10,7 @@ import { answered, failed, pollRequest } from '../poll.js';
 import { mayAsk, placeOf, type State, unaskedSite } from '../state.js';
 
 /** A fingerprint of the router's report. It omits the reasons, because they may contain a time that changes with every report. */
-function troubleOf({ online, applied }: RouterView): string {
+function reportFingerprint({ online, applied }: RouterView): string {
   const programs = applied?.programs?.map(({ health }) => health?.healthy);
   const { position, rejectedCount, drift, retries, rules } = applied ?? {};
   return JSON.stringify([online, position, applied?.health?.healthy, programs, rejectedCount, drift, retries, rules]);
@@ -23,7 +23,7 @@ export function pollSite(given: State): Step<State> {
   const { site } = state;
   if (!view || !reportOf(view)?.isAgent || state.access !== 'admin' || !mayAsk(state) || site.pending > 0)
     return [state, []];
-  const trouble = troubleOf(view);
+  const trouble = reportFingerprint(view);
   if (site.notBefore > 0 && site.trouble === trouble) return [state, []];
   const request = pollRequest({ verb: 'routers.inspect', params: { router: view.id } });
   return [{ ...state, site: { ...site, pending: 1, trouble } }, [request]];

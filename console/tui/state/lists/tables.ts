@@ -102,7 +102,7 @@ const routerStateColumns: readonly Column<RouterView, State>[] = pickColumns(rou
 /** The router's own screen shows the whole reason. */
 const healthColumn: Column<RouterView, State> = { ...routerColumns.health, width: 12, widthMax: 40 };
 /** The router columns for a half-width panel of the overview, where health matters more than the state of the router's model. */
-const besideHealth = routerStateColumns.flatMap((column) =>
+const halfWidthStateColumns = routerStateColumns.flatMap((column) =>
   column.key === 'version' ? [] : column.key === 'sync' ? { ...column, dropOrder: 2 } : column,
 );
 
@@ -113,7 +113,7 @@ const routers: Table<LabelledRouter> = {
     `${nameOf(row)} ${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: ({ routers: { views } }) =>
     views.some(reportsHealth)
-      ? [routerNameColumn, ...besideHealth, healthColumn]
+      ? [routerNameColumn, ...halfWidthStateColumns, healthColumn]
       : [routerNameColumn, ...routerStateColumns],
   empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };
