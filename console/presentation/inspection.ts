@@ -190,7 +190,7 @@ export function unansweredText(
   const cause = {
     offline: refused ? `The router is refused, because ${refused.message}` : 'The router is offline',
     older: `Its agent has the version ${version}, and cannot be asked before 0.13.0`,
-    'no-agent': 'The router is no agent with rules, so it cannot be asked',
+    'no-agent': 'The router is not an agent, so it cannot be inspected',
     timeout: `The agent has not answered within ${formatDuration(inspectionTimes.timeoutMs)}`,
   }[unanswered];
   return applied === undefined

@@ -88,7 +88,7 @@ test('a router that cannot be asked shows its last report, and says so', async (
 
   await site.cluster.startRouter('plain');
   await site.until('the router', async () => (await site.viewOf('plain'))?.online);
-  t.regex((await site.quorate('routers', 'inspect', 'plain')).stdout, /no agent with rules/);
+  t.regex((await site.quorate('routers', 'inspect', 'plain')).stdout, /is not an agent/);
   t.regex(outputText(await site.quorate('routers', 'inspect', 'nobody')), /there is no router nobody/);
 });
 
