@@ -256,7 +256,7 @@ export const errorTable = {
   ),
   'data-dir-lost': entry(
     'The files of a running controller were deleted, replaced or hidden by a mount. The controller is out of service.',
-    'Do not stop it yet. Save the model that it still holds with `quorate snapshot create --node ID`; `quorate status` shows how to continue.',
+    'Do not stop it yet. Save the model that it still holds with `quorate snapshot save FILE --node ID`; `quorate status` shows how to continue.',
   ),
   'read-only-disk': entry(
     'The file system is read-only.',

@@ -228,7 +228,7 @@ export const logCodes = {
     level: 'error',
     meaning:
       'The files of the data directory were deleted, replaced or hidden by a mount. The controller is out of service, but can still read its model.',
-    remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/guides/operations.md.',
+    remedy: 'Save the model with `quorate snapshot save FILE --node ID` before you stop it: docs/guides/operations.md.',
   },
   'cannot-open-files': {
     meaning:
