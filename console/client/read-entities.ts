@@ -8,12 +8,12 @@ import { formatPosition, type Position, parsePosition } from '../../messaging/wi
 import type { ApiParsedParams, ApiResult } from '../../messaging/wire/schemas/api.js';
 import type { PastChange } from '../../messaging/wire/schemas/changes.js';
 import { type Entity, entityIdSchema } from '../../messaging/wire/schemas/model.js';
-import { listingOf, readPastChange } from './past-change.js';
-import { readModel, type WholeModel } from './read-model.js';
 import { rootsOfEntities, takeBlocks } from '../contents/copies.js';
 import { didYouMean } from '../formats/suggest.js';
 import { type CommandContext, usageError } from '../terminal/context.js';
 import { ProgressLine } from '../terminal/progress.js';
+import { listingOf, readPastChange } from './past-change.js';
+import { readModel, type WholeModel } from './read-model.js';
 
 export type Written = ApiResult<'model.create'>;
 

@@ -2,8 +2,8 @@
 
 import * as z from 'zod';
 import { entityKindSchema, entityNameSchema } from '../../../messaging/wire/schemas/model.js';
-import { anyText } from '../../formats/value-schemas.js';
 import { kinds } from '../../client/read-entities.js';
+import { anyText } from '../../formats/value-schemas.js';
 import { setting } from '../config/common.js';
 import { choiceValue, repeated } from '../config/setting.js';
 import { argument, requiredArgument } from '../framework/command.js';
