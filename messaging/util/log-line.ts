@@ -1,5 +1,7 @@
 /** Formats one log line of a controller or a router, as JSON or as coloured text for a terminal, and removes secrets from it. */
+
 import { escapedDocument, escapedLine } from './escapes.js';
+import { authorizationHeader } from './secret-settings.js';
 import { withoutKeys } from './secret-shapes.js';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
@@ -71,7 +73,7 @@ const secrets: readonly (readonly [RegExp, string])[] = [
   // A user and a password before a host and its port: the password may contain a slash, and the scheme may be missing.
   [/(?<![\w.-])[\w.-]{1,64}:(?!\/\/)\S{1,256}@(?=[\w.-]+:\d)/g, `${hidden}@`],
   [/(:\/\/)[\w.-]{1,64}:(?!\d+\/)[^\s@]{1,256}@/g, `$1${hidden}@`],
-  [/(Authorization[:"' ]{1,8}(?:Bearer|Basic) )[\w.~+/=-]+/gi, `$1${hidden}`],
+  [new RegExp(`(${authorizationHeader})[\\w.~+/=-]+`, 'gi'), `$1${hidden}`],
   // A quoted value after a secret's name, as in JSON, in the configuration of nats-server, and in the objects that
   // Node.js prints.
   [new RegExp(`(${secretWord}"?: *)(?:${quotedText}|'[^']*')`, 'gi'), `$1"${hidden}"`],

@@ -29,6 +29,8 @@ const assigned = String.raw`[ \t]*(?:=>|[:?+]=|[:=])[ \t]*`;
 const bare = String.raw`(?:(?![;&,][\w-]+=|\\n)\S)`;
 const closers = String.raw`(?:\\{0,4}["']|[,;}]){0,8}`;
 const lineEnd = String.raw`(?=[ \t]*(?:$|\\n)|[ \t]+(?:#|;|//))`;
+/** The start of an HTTP header, up to its credentials. */
+export const authorizationHeader = String.raw`Authorization[:"' \t\\]{1,8}(?:Bearer|Basic)(?:[ \t]|\\ )`;
 const valueMax = '{1,4096}';
 /**
  * A name that only a space separates from its value. The end of a path and a HAProxy condition do not count as such a name. An
@@ -79,7 +81,7 @@ const patterns: readonly RegExp[] = [
   pattern(String.raw`-[\w-]{0,64}?${name}(?:,\s{0,64}|\s{1,64}- )\\{0,4}["']?(?!-)([^\s"'\\,\]]${valueMax})`),
   pattern(String.raw`(?:password|secret)[ \t]+\d[ \t]+(\S${valueMax})${lineEnd}`),
   // An HTTP header, and the login of HAProxy's statistics
-  pattern(String.raw`Authorization[:"' \t\\]{1,8}(?:Bearer|Basic)(?:[ \t]|\\ )([\w.~+/=-]${valueMax})`),
+  pattern(String.raw`${authorizationHeader}([\w.~+/=-]${valueMax})`),
   pattern(String.raw`stats[ \t]+auth[ \t]+[^\s:]{1,64}:(\S${valueMax})${lineEnd}`),
 ];
 
