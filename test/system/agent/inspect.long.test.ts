@@ -120,6 +120,26 @@ test('no other router can answer for a site that is silent', async (t) => {
   t.regex(await site.inspect(), /^shop has answered/);
 });
 
+test('an inspection travels only on subjects that other routers and operators may not read', async (t) => {
+  const site = await startSite(t);
+  await site.until('the report', async () => (await site.viewOf('shop'))?.applied?.programs?.length === 3);
+  const { connection, name } = site.cluster;
+  const subjects = subjectsOf(name);
+  const used: string[] = [];
+  connection.subscribe('>', {
+    callback(_error, message) {
+      if (/"inspect"|and reloaded/.test(message.string())) used.push(message.subject);
+    },
+  });
+  await connection.flush();
+  await site.inspect();
+  await site.cluster.api.request('status.get', {}, { node: 'leader' });
+  await connection.flush();
+  // permissions.long.test.ts shows who may use each of these.
+  t.deepEqual(used.slice(0, 2), [subjects.routerDirect('shop'), subjects.routerRequest('shop', 'alert')]);
+  t.regex(used.slice(2).join(' '), /^quorate\.[^. ]+\.inbox\.operator\.\S+$/);
+});
+
 test('an edit and the log show no secret, wherever it came from', async (t) => {
   const site = await startSite(t);
   // The log names each entity, and this one has the text of a private file as its name.
@@ -181,4 +201,32 @@ test('a retry counts all edits, and no undo is advised for a change that the sit
   t.regex(status, /rejects config web.*routers inspect shop/s);
   t.regex(status, /and 2 more files/);
   t.notRegex(status, /undo/);
+});
+
+test('a retry that repairs an edit also waits for the reload of an unhealthy program', async (t) => {
+  const reload = 'test ! -e down || { until test -e go; do sleep 0.05; done; rm down; }';
+  const site = await startSite(t, { app: { reload, health: 'test ! -e down' } });
+  writeFileSync(site.at('shop', 'down'), '');
+  writeFileSync(site.etc('web.d/a.conf'), 'by hand\n');
+  const reportOfShop = async () => (await site.viewOf('shop'))?.applied;
+  await site.until('the report', async () => {
+    const applied = await reportOfShop();
+    return applied?.drift && applied.health?.healthy === false;
+  });
+  const waited = outputText(await site.quorate('routers', 'retry', 'shop', '--wait-timeout', '3s'));
+  t.is((await reportOfShop())?.drift, undefined);
+  t.regex(waited, /no reload was reported within 3 ?s/);
+  writeFileSync(site.at('shop', 'go'), '');
+  await site.until('the recovery', async () => (await reportOfShop())?.health?.healthy);
+});
+
+test('a program that rejects the disabling of its router is not called down', async (t) => {
+  const site = await startSite(t, { app: { reload: 'test ! -e stuck' } });
+  writeFileSync(site.at('shop', 'stuck'), '');
+  await site.cluster.api.request('model.update', { kind: 'router', id: 'shop', patch: { spec: { disabled: true } } });
+  await site.until('the report', async () => {
+    const { applied } = (await site.viewOf('shop')) ?? {};
+    return applied?.rejectedCount && applied.idle?.some(({ health }) => health?.healthy === false);
+  });
+  t.regex(await site.inspect(), /^app .*rejected .*unknown\n/m);
 });

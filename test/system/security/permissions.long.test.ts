@@ -78,6 +78,7 @@ const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (
       [s.api('leader', 'ctrl1', 'model.create'), []],
       [s.api('leader', 'ctrl1', 'operation.start'), []],
       [s.api('leader', 'edge-1', 'model.get'), []],
+      [s.api('leader', 'edge-1', 'routers.inspect'), []],
       [s.api('leader', 'registrar', 'model.update'), ['registrar']],
       [s.api('leader', 'registrar', 'operation.start'), []],
       [s.api('leader', 'edge-3', 'model.get'), []],
@@ -174,6 +175,8 @@ const subscribing: Readonly<
     [s.routerRequests('sync', 'ctrl1'), ctrl1],
     [s.routerRequests('hello', '*'), controllers],
     [s.routerRequest('edge-1', 'heartbeat'), controllers],
+    // An agent answers an inspection here.
+    [s.routerRequest('edge-1', 'alert'), controllers],
   ],
   endpoints: [[s.endpoints(), ['router edge-1', 'router edge-2']]],
   routerBroadcast: [[s.routerBroadcast(), ['router edge-1', 'router edge-2']]],

@@ -6,6 +6,7 @@ import type { State } from '../../../../../../console/tui/state/state.js';
 import {
   answerOf,
   at,
+  entityOf,
   healthyState,
   keys,
   pastChanges,
@@ -41,10 +42,12 @@ test('undoing a change that was overwritten since requires accepting the overwri
   if (request?.verb !== 'model.undo') throw new Error('nothing was undone');
   t.deepEqual(request.params, asked.params);
 
-  const [done, more] = press(
-    undoing,
-    answerOf('model.undo', request, { counts: undoPlan.counts, position: at(18_196) }),
-  );
+  const answer = answerOf('model.undo', request, { counts: undoPlan.counts, position: at(18_196) });
+  const [done, more] = press(undoing, answer);
+  const shop = { ...entityOf('router', 'shop'), spec: { window: '22:00-06:00 UTC' } };
+  const [mayWait] = press({ ...undoing, routerEntities: { ...undoing.routerEntities, entities: [shop] } }, answer);
+  t.notRegex(JSON.stringify(done.view.flash), /window/);
+  t.regex(JSON.stringify(mayWait.view.flash), /A router with a window may wait for it/);
   t.is(done.view.overlay, null);
   t.regex(done.view.flash?.sentence ?? '', /^Undone in .*: updated 1 service\.$/);
   t.deepEqual(
