@@ -21,7 +21,7 @@ import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import { pollReports } from '../change/rollout/drive/poll-reports.js';
 import { waitDefaultMs } from '../change/rollout/flows/wait.js';
 import { allRouters } from '../client/read-routers.js';
-import { editsText, hurriedBy, hurriedText, onlyWaits } from '../presentation/retry-checks.js';
+import { editsText, hurriedText, onlyWaits } from '../presentation/retry-checks.js';
 import { clean } from '../presentation/text.js';
 import type { Session } from '../session/session.js';
 import type { CommandContext } from '../terminal/context.js';
@@ -84,8 +84,8 @@ export async function retry(client: ApiClient, { id, waitTimeoutMs: timeoutMs = 
   const edits = editsOf(before);
   for (const edit of edits) warn?.(`${edit.router} ${editsText(edit)}`);
   for (const view of before) {
-    const hurried = onlyWaits(view) ? [] : hurriedBy(view);
-    if (hurried.length > 0) warn?.(`${view.id} ${hurriedText(hurried)}`);
+    const hurried = !onlyWaits(view) && hurriedText(view);
+    if (hurried) warn?.(`${view.id} ${hurried}`);
   }
   await ask(client, before);
   const outcome = await pollReports<Outcome>(

@@ -1,5 +1,6 @@
 /** Says what a retry would do on one router, or why it would do nothing. Pure. */
-import { type Drift, driftText, type ProgramReport, reportOf } from '../../messaging/rules/rollout/programs.js';
+import { hurriedByRetry } from '../../messaging/clients/router/config/retry-rule.js';
+import { type Drift, driftText, reportOf } from '../../messaging/rules/rollout/programs.js';
 import {
   heldRemedy,
   isHeld,
@@ -7,6 +8,7 @@ import {
   needsRetry,
   unhealthyPrograms,
 } from '../../messaging/rules/rollout/reports.js';
+import { listed } from '../../messaging/util/words.js';
 import { rulesType } from '../../messaging/wire/kinds/config.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 import type { Level } from './tones.js';
@@ -35,20 +37,28 @@ export function onlyWaits(view: RouterView): boolean {
   return report?.window?.waiting !== undefined && !needsRetry(report) && !isUnhealthyAgent(report);
 }
 
-/** The config types whose waiting changes a retry would apply before the window opens. */
-export function hurriedBy(view: RouterView): readonly string[] {
-  const programs = reportOf(view)?.programs ?? [];
-  const isFailing = ({ rejected, health }: ProgramReport): boolean => rejected.length > 0 || health?.healthy === false;
-  const isHurried = (each: ProgramReport): boolean =>
-    onlyWaits(view) ||
-    isFailing(each) ||
-    each.hasDrifted ||
-    (each.types.includes(rulesType) && programs.some(isFailing));
-  return programs.flatMap((each) => (each.waiting && isHurried(each) ? each.types : []));
+/** Says which waiting changes a retry would apply before the window opens. Undefined if it would apply none. */
+export function hurriedText(view: RouterView): string | undefined {
+  const report = reportOf(view);
+  const programs = (report?.programs ?? []).map(({ types, rejected, health, isIdle, hasDrifted, waiting }) => ({
+    types,
+    isRejecting: !rejected.every(isHeld),
+    isUnhealthy: report?.isAgent === true && health?.healthy === false && !isIdle,
+    hasDrifted,
+    isWaiting: waiting !== undefined,
+    changes: waiting?.changes,
+  }));
+  const hurried = hurriedByRetry(programs).filter(({ isWaiting }) => isWaiting);
+  if (hurried.length === 0) return undefined;
+  // A program that gets a new rule also gets its newest data.
+  const ruled = hurried.flatMap(({ changes = [] }) => changes).sort();
+  const configs = programs
+    .filter((each) => each.isWaiting && (hurried.includes(each) || each.types.some((type) => ruled.includes(type))))
+    .flatMap(({ types }) => types);
+  const rules = ruled.length > 0 ? `the rules for ${listed(ruled)}` : 'its rules';
+  const names = [...configs.filter((type) => type !== rulesType), ...(configs.includes(rulesType) ? [rules] : [])];
+  return `will apply the changes of ${names.join(', ')} at once, although they wait for its window`;
 }
-
-export const hurriedText = (types: readonly string[]): string =>
-  `will apply the changes of ${types.map((type) => (type === rulesType ? 'its rules' : type)).join(', ')} at once, although they wait for its window`;
 
 export function retryChecks(view: RouterView | undefined): readonly RetryCheck[] {
   if (view?.online !== true) return [check('bad', 'The router is not online.')];
@@ -57,7 +67,7 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     isHeld(each) ? 'held' : 'rejected',
   );
   const ill = report && isUnhealthyAgent(report) ? unhealthyPrograms(report) : [];
-  const hurried = hurriedBy(view);
+  const hurried = hurriedText(view);
   const effects = [
     ...rejected.map(({ kind, id, reason }) =>
       check('warn', `It tries ${kind} ${id} again, which may do the same harm.`, reason),
@@ -68,7 +78,7 @@ export function retryChecks(view: RouterView | undefined): readonly RetryCheck[]
     ...ill.map(({ types, health }) =>
       check('info', `It reloads ${types.join(', ')}, which is unhealthy.`, health?.reason),
     ),
-    ...(hurried.length > 0 ? [check('warn', `It ${hurriedText(hurried)}.`)] : []),
+    ...(hurried ? [check('warn', `It ${hurried}.`)] : []),
   ];
   const holds =
     held.length > 0

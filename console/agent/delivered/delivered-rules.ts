@@ -9,6 +9,7 @@ import type {
   Programs,
   RenderingHandler,
 } from '../../../messaging/clients/router/config/config-handler.js';
+import type { Content } from '../../../messaging/clients/router/config/config-store.js';
 import { effectiveData } from '../../../messaging/clients/router/config/effective-config.js';
 import { dataKeyOf } from '../../../messaging/clients/router/config/variants.js';
 import type { RouterClient } from '../../../messaging/clients/router/index.js';
@@ -16,9 +17,9 @@ import { type Blocks, noBlocks } from '../../../messaging/contents/read.js';
 import { reasonOf } from '../../../messaging/files/text-file.js';
 import { rulesType } from '../../../messaging/wire/kinds/config.js';
 import type { JsonMap } from '../../../messaging/wire/kinds/document.js';
-import { type ApplyRule, typesOf } from '../rules/rule.js';
+import { type ApplyRule, type ApplyRules, typesOf } from '../rules/rule.js';
 import { signedRulesIn } from '../rules/rules-config.js';
-import { ruleChanges } from './rule-changes.js';
+import { ruleChanges, typesOfChangedRules } from './rule-changes.js';
 import { firstHarm, type RulesTrial, trialOf, typesChargedToRules, type WatchedProgram } from './rules-probation.js';
 import {
   idOfRules,
@@ -65,6 +66,8 @@ export class DeliveredRules {
   #lastWatch: (Watch & { readonly isLoading?: true }) | undefined;
   #blocks: Blocks = noBlocks;
   #waiting: NodeJS.Timeout | undefined;
+  /** The rules that wait for the window, with the key of their data. `rules` is undefined if they are invalid. */
+  #outsideWindow: { readonly key: string; readonly rules: ApplyRules | undefined } | undefined;
 
   constructor(site: SiteRules, running: RunningRules, current: Verified, options: AgentOptions) {
     this.#site = site;
@@ -79,6 +82,7 @@ export class DeliveredRules {
     let programs: Programs;
     const changed = () => this.#changedTypes();
     const charged = () => this.#chargedTypes(programs);
+    const outsideWindow = () => this.#outsideWindow?.rules;
     return {
       applyTimeoutMs,
       apply: (data, call) => this.#apply(data, call, programs, router),
@@ -101,6 +105,11 @@ export class DeliveredRules {
           },
           expect: (data) => this.#expect(data),
           rest: () => this.#expect(undefined),
+          readWaiting: (content) => this.#readWaiting(content),
+          get changesOfWaiting() {
+            const next = outsideWindow();
+            return next && typesOfChangedRules(running.rules, next);
+          },
           get probationMs() {
             return running.probationMs;
           },
@@ -125,16 +134,23 @@ export class DeliveredRules {
     this.#waiting = undefined;
     if (data === undefined) return this.#running.noteWaitingRules(undefined);
     const makeWay = async (): Promise<void> => {
-      const { rules } = await ruleSetOf(
-        this.#site,
-        data === null ? undefined : signedRulesIn(data, this.#blocks),
-        this.#record,
-      );
+      const rules = await this.#verifiedRulesIn(data);
       if (this.#waiting === waiting) this.#running.noteWaitingRules(rules);
     };
     // Errors are ignored here, because invalid rules are rejected when they are applied.
     const waiting = setTimeout(() => void makeWay().catch(() => undefined), patienceMs).unref();
     this.#waiting = waiting;
+  }
+
+  async #readWaiting({ key, data }: Content): Promise<void> {
+    if (this.#outsideWindow?.key === key) return;
+    this.#outsideWindow = undefined;
+    this.#outsideWindow = { key, rules: await this.#verifiedRulesIn(data).catch(() => undefined) };
+  }
+
+  async #verifiedRulesIn(data: JsonMap | null): Promise<ApplyRules> {
+    const signed = data === null ? undefined : signedRulesIn(data, this.#blocks);
+    return (await ruleSetOf(this.#site, signed, this.#record)).rules;
   }
 
   async #apply(

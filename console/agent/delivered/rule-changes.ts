@@ -55,6 +55,13 @@ export function ruleChanges(present: ApplyRules, next: ApplyRules): RuleChanges 
   return { starting, added, replaced: replaced.map(([name]) => name), leaving: leaving.map(([name]) => name) };
 }
 
+/** The config types whose rules differ between the two sets. Those of present rules come first. */
+export function typesOfChangedRules(present: ApplyRules, next: ApplyRules): readonly string[] {
+  const { starting, replaced, leaving } = ruleChanges(present, next);
+  const ending = [...replaced, ...leaving].flatMap((name) => present[name] ?? []);
+  return [...new Set([...ending, ...starting.map(({ rule }) => rule)].flatMap(typesOf))];
+}
+
 /**
  * Describes the first new rule that takes over the files of a running program but has no config for them, so that the program
  * would lose its files. The usual cause is a typo in the rule's name or in one of its types.

@@ -105,6 +105,8 @@ export const windowReportSchema = z.object({
         /** How far this one has applied or rejected its changes. Null if it has waited since the router started. */
         position: positionSchema.nullable(),
         until: untilSchema,
+        /** Only for delivered rules that the site has verified: the config types whose rules they change, add or remove. */
+        changes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
       }),
     )
     .max(configTypesReportedMax)

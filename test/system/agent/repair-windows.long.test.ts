@@ -33,20 +33,36 @@ test('a retry says which waiting change it applies with an edit, and leaves the 
   t.is((await shop.viewOf('shop'))?.applied?.window?.waiting?.length, 2);
 });
 
-test('a retry applies the rules that wait if a program is unhealthy', async (t) => {
-  const shop = await startShop(t, { app: { ...app, health: 'test ! -e moved' }, dns });
+test('a retry applies the rules that wait only if they change the rule of the unhealthy program', async (t) => {
+  const failing = { ...app, health: 'test ! -e moved' };
+  const shop = await startShop(t, { app: failing, dns });
   await shop.until(
     'the end of the probation',
     () => !shop.read('shop', 'data/quorate-configs.json')?.includes('"latest":{'),
   );
   writeFileSync(shop.at('shop', 'moved'), '');
   await shop.reports((applied) => applied?.health?.healthy === false);
-  await shop.apply({ rules: { app: { ...app, health: 'true' }, dns }, configs, window: shop.window });
-  await shop.reports((applied) => applied?.window?.waiting);
+  const deliver = async (rules: { app: typeof app; dns: typeof dns }, changes: string) => {
+    await shop.apply({ rules, configs: { app: 'one', dns: 'night' }, window: shop.window });
+    await shop.reports((applied) =>
+      applied?.window?.waiting?.some((each) => each.changes?.toSorted().join() === changes),
+    );
+  };
+  const newDns = { ...dns, healthInterval: '400ms' };
+
+  await deliver({ app: failing, dns: newDns }, 'dns');
+  const unrelated = outputText(await shop.quorate('routers', 'retry', 'shop'));
+  t.regex(unrelated, /the reload has not helped/);
+  t.notRegex(unrelated, /will apply/);
+  t.is((await shop.viewOf('shop'))?.applied?.window?.waiting?.length, 2);
+  t.is(shop.read('shop', 'dns.loaded'), 'one');
+
+  await deliver({ app: { ...app, health: 'true' }, dns: newDns }, 'app,dns');
   const result = await shop.quorate('routers', 'retry', 'shop');
-  t.regex(outputText(result), /will apply the changes of its rules at once/);
+  t.regex(outputText(result), /will apply the changes of dns, the rules for app and dns at once/);
   t.is(result.code, 0, outputText(result));
   t.true((await shop.viewOf('shop'))?.applied?.health?.healthy);
+  t.is(shop.read('shop', 'dns.loaded'), 'night');
 });
 
 test('after a change of its signers, no undo is advised, and the programs without a rule are named', async (t) => {

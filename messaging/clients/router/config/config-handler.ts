@@ -109,6 +109,10 @@ export interface Supervisor {
   expect(data: JsonMap | null): void;
   /** Called after each turn of the rules' handler that leaves no new data to try. */
   rest(): void;
+  /** Called at each turn of the rules' handler while these rules wait for the window. */
+  readWaiting(content: Content): Promise<void>;
+  /** See `changes` of a waiting program in the report. Undefined if the waiting rules are invalid. */
+  readonly changesOfWaiting: readonly string[] | undefined;
   /** The probation time of the running rules, which replaces the handler's own. */
   readonly probationMs: number;
   /** See `changedByRules` in the report. */

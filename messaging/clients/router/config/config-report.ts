@@ -1,6 +1,6 @@
 /** Combines what the handlers of `onConfig` have done into the router's report. */
 
-import { type Applied, driftReportedMax } from '../../../wire/schemas/rollout.js';
+import { type Applied, configTypesReportedMax, driftReportedMax } from '../../../wire/schemas/rollout.js';
 import { mergeReports, reasonOf } from '../apply/verdicts.js';
 import type { ConfigGuard } from './config-guard.js';
 import type { HandlerCalls } from './config-handler.js';
@@ -27,10 +27,11 @@ export function reportOn(
   window: WindowKeeper,
   retries: number,
 ): Applied | undefined {
-  const waiting = all.flatMap(([types, { guard, versions }]) => {
+  const waiting = all.flatMap(([types, { guard, calls, versions }]) => {
     const content = guard?.waiting;
     const reached = content && versions.openUntil(content);
-    return reached ? { types, reached, position: versions.report().position } : [];
+    const changes = reached && calls.rendering?.supervisor?.changesOfWaiting;
+    return reached ? { types, reached, changes, position: versions.report().position } : [];
   });
   const waitOf = (types: ConfigTypes) => waiting.find((each) => each.types === types);
   const merged = mergeReports(
@@ -72,10 +73,11 @@ export function reportOn(
     window: {
       ...window.report(),
       ...(waiting.length > 0 && {
-        waiting: waiting.map(({ types, position }) => ({
+        waiting: waiting.map(({ types, changes, position }) => ({
           types: [types].flat(),
           position,
           until: window.opensAt() ?? null,
+          ...(changes && { changes: changes.slice(0, configTypesReportedMax) }),
         })),
       }),
     },

@@ -9,7 +9,7 @@ import { rulesType } from '../../../wire/kinds/config.js';
 import { openingText } from '../../../wire/kinds/window.js';
 import type { Position } from '../../../wire/position.js';
 import { entityIdSchema } from '../../../wire/schemas/model.js';
-import { type Applied, configTypesReportedMax } from '../../../wire/schemas/rollout.js';
+import { type Applied, configTypesReportedMax, heldReason } from '../../../wire/schemas/rollout.js';
 import type { UndoAnswer, UndoQuestion } from '../../../wire/schemas/router.js';
 import { isBefore, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
@@ -33,6 +33,7 @@ import type { ConfigTypes } from './effective-config.js';
 import { concernsConfigsOf } from './effective-config.js';
 import type { HeldConfigs } from './held-configs.js';
 import { standingIn } from './holds.js';
+import { hurriedByRetry } from './retry-rule.js';
 import { RuleNotices } from './rule-notices.js';
 import { hasSameData } from './variants.js';
 import { WindowKeeper } from './window-keeper.js';
@@ -75,8 +76,15 @@ interface Handled extends Reported {
 
 const isSuspended = ({ endsAtMs, hasConfig }: Handled): boolean => endsAtMs !== undefined && hasConfig !== false;
 
-const isFailing = ({ guard, calls, versions }: Handled): boolean =>
-  versions.report().rejectedCount > 0 || (calls.rendering !== undefined && guard?.health?.healthy === false);
+const retryFactsOf = ([types, { guard, calls, versions }]: readonly [ConfigTypes, Handled]) => ({
+  guard,
+  types: [types].flat(),
+  isRejecting: versions.report().rejected.some(({ reason }) => reason !== heldReason),
+  isUnhealthy: calls.rendering !== undefined && guard?.health?.healthy === false && !guard.isIdle,
+  hasDrifted: Boolean(guard?.drift.length),
+  isWaiting: guard?.waiting !== undefined,
+  changes: guard?.waiting && calls.rendering?.supervisor?.changesOfWaiting,
+});
 
 function stateOf({ guard, versions, hasConfig }: Handled, { good, latest, unverified }: Checkpoint): ProgramState {
   return {
@@ -212,18 +220,10 @@ export class ConfigRunner {
     return [...this.#handled].map(([types, { guard }]) => guard && [this.#store.recordOf(types), guard.contents]);
   }
 
-  /**
-   * Handles an operator's retry, which does not wait for the window. The window is skipped for the programs that fail or have
-   * drifted or, if there are none, for all programs that are waiting.
-   */
+  /** Handles an operator's retry, which lets some programs skip the window. */
   retry(): void {
-    const all = [...this.#handled.values()];
-    const troubled = all.filter((each) => isFailing(each) || each.guard?.drift.length);
-    for (const { guard } of troubled.length > 0 ? troubled : all.filter((each) => each.guard?.waiting)) guard?.hurry();
-    // Waiting rules may repair a failing program, so they skip the window too. Drift alone needs no new rules.
-    const rules = this.#handled.get(rulesType)?.guard;
-    if (rules?.waiting && troubled.some(isFailing)) rules.hurry();
-    for (const { guard } of all) guard?.retry();
+    for (const { guard } of hurriedByRetry([...this.#handled].map(retryFactsOf))) guard?.hurry();
+    for (const { guard } of this.#handled.values()) guard?.retry();
     this.#retries.asked += 1;
     this.#wake();
   }
@@ -334,7 +334,8 @@ export class ConfigRunner {
           until: openingText(this.window.opensAt() ?? null),
         });
       handled.loggedKey = content?.key;
-      return content && [handled.versions.openUntil(content)?.index, this.window.opensAt()];
+      const changes = content && handled.calls.rendering?.supervisor?.changesOfWaiting;
+      return content && [handled.versions.openUntil(content)?.index, this.window.opensAt(), changes];
     });
     const text = waits.some(Boolean) ? JSON.stringify(waits) : '';
     if (text !== this.#waits) onProgress();
@@ -374,8 +375,10 @@ export class ConfigRunner {
       this.#end(type, handled);
       return Infinity;
     }
-    const work = guard?.next();
     const { supervisor } = handled.calls.rendering ?? {};
+    const waiting = guard?.waiting;
+    if (supervisor && waiting) await supervisor.readWaiting(waiting);
+    const work = guard?.next();
     if (supervisor && guard?.isDue === false) supervisor.rest();
     if (guard) versions.releaseHolds(this.#store.recordOf(type));
     if (work !== undefined && work.atMs <= nowMs) await this.#take(handled, work);
