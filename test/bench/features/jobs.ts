@@ -43,6 +43,10 @@ export async function writeByCommands(bench: Bench): Promise<void> {
   await meter.command(`${apply} --dry-run`, { job: 'apply --dry-run, every site' });
   await meter.command(apply, { job: 'apply, every site' });
   await meter.command(`model undo ${await newestChange(bench)} ${staged}`, { job: 'model undo, every site' });
+  write('fleet/shared.conf', drawnText(random, 40));
+  await meter.command(`apply -f fleet/shared.yaml ${staged} --until-stage 1`, { job: 'apply --until-stage 1' });
+  await meter.command('rollout resume --until-stage 2', { job: 'rollout resume' });
+  await meter.command('rollout abort --yes', { job: 'rollout abort' });
   await meter.command(`model update config ${site} --set data.text=deny --wait`, { job: 'model update, one site' });
   await meter.command('model create service --name one');
   await meter.command('model delete service one --yes');
@@ -56,6 +60,7 @@ export async function readByCommands({ meter }: Bench): Promise<void> {
     'routers -l region=north',
     'routers configs',
     'routers inspect agent',
+    'routers retry',
     'rollout status',
     'incidents',
     'events --since 1h --no-follow',
@@ -74,11 +79,31 @@ export async function readByCommands({ meter }: Bench): Promise<void> {
 
 export async function operateByCommands({ meter, cluster }: Bench): Promise<void> {
   await meter.command('snapshot save all.snapshot');
+  await meter.with({ flags: [] }).command('snapshot verify all.snapshot');
   await meter.command('import all.json --yes', { job: 'import, no change' });
   await cluster.startBlank('n4');
   await meter.command('members join n4 --yes', { job: 'members join' });
   await meter.command('members remove n4 --yes --i-understand n4', { job: 'members remove' });
   await meter.command(`restore all.snapshot --yes --i-understand ${cluster.name}`, { job: 'restore' });
+}
+
+/** Leaves one controller, which is stopped. */
+export async function recoverByCommands({ meter: given, cluster, quorate }: Bench): Promise<void> {
+  await cluster.settles();
+  const survivor = await cluster.leader();
+  const { process: running, dataDirectory } = cluster.node(survivor);
+  const meter = given.with({ leaderPid: () => running?.pid });
+  await Promise.all((await cluster.followers()).map((id) => cluster.kill(id)));
+  await cluster.waitUntil((all) => all.get(survivor)?.raft?.role !== 'leader', 'the loss of the quorum');
+  const confirmed = `--yes --i-understand ${survivor}`;
+  await meter.command(`recover ${survivor} ${confirmed}`, { job: 'recover' });
+  // The checks count the lost members until their last statuses are out of date.
+  const mayMigrate = () => quorate('migrate --rollback --dry-run').catch(() => false);
+  await eventually(mayMigrate, { what: 'the checks of the migration', timeoutMs });
+  await meter.command(`migrate --rollback ${confirmed}`, { job: 'migrate --rollback' });
+  await meter.command(`migrate ${confirmed}`, { job: 'migrate' });
+  await cluster.stop(survivor);
+  await meter.with({ flags: [] }).command(`doctor --data-dir ${dataDirectory}`, { job: 'doctor' });
 }
 
 export async function browseConsole(bench: Bench): Promise<void> {

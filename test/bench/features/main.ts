@@ -1,19 +1,8 @@
 /** `npm run bench features`: each feature through each of its interfaces, on a fleet and on one of ten times its size. */
 import { randomInt } from 'node:crypto';
-import path from 'node:path';
 import { readOptions } from '../../support/options.js';
-import { seededRandom } from '../../support/random.js';
-import { startScene } from '../folders/scene.js';
-import {
-  browseConsole,
-  driveAgent,
-  operateByCommands,
-  readByCommands,
-  requestByClient,
-  setUp,
-  writeByCommands,
-} from './jobs.js';
-import { type Measured, Meter } from './meter.js';
+import { measureFleet } from './fleet.js';
+import type { Measured } from './meter.js';
 
 const given = readOptions(
   {
@@ -24,35 +13,24 @@ const given = readOptions(
   {
     sites: { type: 'string', number: 'whole', default: '100', describe: 'of the small fleet' },
     seed: { type: 'string', number: 'whole', describe: 'of the files; by default a new one' },
-    profile: { type: 'string', describe: "a folder for CPU profiles of the large fleet's commands" },
+    profile: { type: 'string', describe: "a folder for CPU profiles of the large fleet's commands and controllers" },
   },
 );
 const seed = Number(given.seed ?? randomInt(2 ** 31));
 const factor = 10;
 
-async function measureFleet(sites: number, profiles?: string): Promise<readonly Measured[]> {
-  const scene = await startScene();
-  const bench = { ...scene, meter: new Meter(scene, profiles), random: seededRandom(seed), sites };
-  await setUp(bench);
-  const fleet = await scene.startRouters(sites, ['site.v1', 'shared.v1']);
-  const agent = await scene.startAgent('agent', {
-    folder: path.join(scene.cwd, 'site.d'),
-    check: 'echo "valid at $(date +%N)"',
-  });
-  await scene.quorate('apply -f fleet --applyset fleet --wait --wait-timeout 10m');
-  await writeByCommands(bench);
-  await driveAgent(bench, agent);
-  await requestByClient(bench);
-  await readByCommands(bench);
-  await browseConsole(bench);
-  await operateByCommands(bench);
-  await Promise.all([agent.stop(), fleet.end()]);
-  await scene.cluster.end();
-  return bench.meter.measured;
+async function measure(sites: number, profiles?: string): Promise<readonly Measured[]> {
+  const all: Measured[] = [];
+  const record = (one: Measured): void => {
+    all.push(one);
+    console.error(`${sites} sites, ${one.through}, ${one.job}: ${Math.round(one.tookMs)} ms`);
+  };
+  await measureFleet({ sites, seed, profiles, record });
+  return all;
 }
 
 const sites = Number(given.sites);
-const [small, large] = [await measureFleet(sites), await measureFleet(factor * sites, given.profile)];
+const [small, large] = [await measure(sites), await measure(factor * sites, given.profile)];
 const row = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
 console.log(`${sites} and ${factor * sites} sites, seed ${seed}. The leader's time includes its routine work.\n`);
 row(['through', 'job', 'CPU, ms', 'growth', 'peak, MB', "leader's CPU, ms", 'growth', 'elapsed, ms']);

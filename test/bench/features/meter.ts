@@ -1,10 +1,10 @@
 /** Measures what one job costs the process that a user waits for, and the leader. Needs Linux. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { outputOf, quorateOn } from '../../support/cli.js';
+import { quorateWith } from '../../support/cli.js';
 import { runQuorate } from '../../support/process.js';
 import { costOf, cpuMsWithChildren, peakMbOf } from '../costs.js';
-import { type Scene, timeoutMs } from '../folders/scene.js';
+import { timeoutMs } from '../folders/scene.js';
 
 export type Interface = 'command' | 'console' | 'client' | 'agent';
 
@@ -26,29 +26,49 @@ const usageHook = `process.on('exit', () => {
     require('node:fs').appendFileSync(process.env.BENCH_USAGE, JSON.stringify(process.resourceUsage()) + '\\n');
 });`;
 
-export class Meter {
-  readonly measured: Measured[] = [];
-  readonly #scene: Scene;
-  readonly #profiles: string | undefined;
+export interface MeterOptions {
+  /** The working directory of the commands. */
+  readonly cwd: string;
+  /** The flags that every command gets. */
+  readonly flags: readonly string[];
+  readonly leaderPid: () => Promise<number | undefined> | number | undefined;
+  /** A folder for the CPU profiles of the commands. */
+  readonly profiles: string | undefined;
+  readonly record: (measured: Measured) => void;
+}
 
-  /** @param profiles a folder for the CPU profiles of the commands */
-  constructor(scene: Scene, profiles: string | undefined) {
-    this.#scene = scene;
-    this.#profiles = profiles;
-    scene.write('usage.cjs', usageHook);
+export class Meter {
+  readonly #options: MeterOptions;
+
+  constructor(options: MeterOptions) {
+    this.#options = options;
+    writeFileSync(path.join(options.cwd, 'usage.cjs'), usageHook);
   }
 
-  /** @param code the exit code that the command must have */
-  command(line: string, { job = line, code = 0 } = {}): Promise<void> {
-    const { cluster, cwd, write } = this.#scene;
+  with(changes: Partial<MeterOptions>): Meter {
+    return new Meter({ ...this.#options, ...changes });
+  }
+
+  /**
+   * Returns the command's output.
+   * @param code the exit code that the command must have
+   */
+  async command(line: string, { job = line, code = 0 } = {}): Promise<string> {
+    const { cwd, flags, profiles } = this.#options;
     const usage = path.join(cwd, 'usage.jsonl');
-    const profile =
-      this.#profiles && `--cpu-prof --cpu-prof-dir=${path.join(this.#profiles, job.replaceAll(/\W+/g, '-'))}`;
-    const env = { BENCH_USAGE: usage, NODE_OPTIONS: `--require ${path.join(cwd, 'usage.cjs')} ${profile ?? ''}` };
-    write('usage.jsonl', '');
-    return this.#measure('command', job, async () => {
-      const finished = await quorateOn(cluster, { call: runQuorate, cwd, env, timeoutMs })(line);
-      await outputOf(Promise.resolve({ ...finished, code: finished.code === code ? 0 : (finished.code ?? 1) || 1 }));
+    const profile = profiles && `--cpu-prof --cpu-prof-dir=${path.join(profiles, job.replaceAll(/\W+/g, '-'))}`;
+    const env = {
+      // `deploy plan` adds a context, which must not end up among the user's own.
+      XDG_CONFIG_HOME: path.join(cwd, 'config'),
+      BENCH_USAGE: usage,
+      NODE_OPTIONS: `--require ${path.join(cwd, 'usage.cjs')} ${profile ?? ''}`,
+    };
+    writeFileSync(usage, '');
+    let output = '';
+    await this.#measure('command', job, async () => {
+      const finished = await quorateWith(flags, { call: runQuorate, cwd, env, timeoutMs })(line);
+      if (finished.code !== code) throw new Error(`${line} exited with ${finished.code}: ${finished.stderr}`);
+      output = finished.stdout;
       const all: NodeJS.ResourceUsage[] = readFileSync(usage, 'utf8')
         .trim()
         .split('\n')
@@ -58,6 +78,7 @@ export class Meter {
         peakMb: Math.max(...all.map(({ maxRSS }) => maxRSS / 1_024)),
       };
     });
+    return output;
   }
 
   /** For a process that keeps running. */
@@ -73,12 +94,10 @@ export class Meter {
   }
 
   async #measure(through: Interface, job: string, work: () => Promise<Own>): Promise<void> {
-    const { cluster } = this.#scene;
-    const leader = cluster.node(await cluster.leader()).process?.pid ?? Number.NaN;
+    const leader = (await this.#options.leaderPid()) ?? Number.NaN;
     const [beganAtMs, before] = [performance.now(), costOf(leader).cpuMs];
     const own = await work();
     const [tookMs, leaderCpuMs] = [performance.now() - beganAtMs, costOf(leader).cpuMs - before];
-    this.measured.push({ through, job, ...own, tookMs, leaderCpuMs });
-    console.error(`${through}, ${job}: ${Math.round(tookMs)} ms`);
+    this.#options.record({ through, job, ...own, tookMs, leaderCpuMs });
   }
 }

@@ -24,9 +24,10 @@ export const textOf = (file: number | string): string =>
 
 export type Scene = Awaited<ReturnType<typeof startScene>>;
 
-export async function startScene() {
+/** @param env further variables of the controllers */
+export async function startScene(env: Readonly<Record<string, string>> = {}) {
   const cwd = temporaryDirectory('folders');
-  const cluster = await startCluster({ timing: 'shipped', natsConfig: 'http: "127.0.0.1:-1"' });
+  const cluster = await startCluster({ timing: 'shipped', natsConfig: 'http: "127.0.0.1:-1"', env });
   const status = () => cluster.api.request('status.get', {}, { node: 'leader' });
   await eventually(async () => (await status()).gates.includes('contents'), { what: 'the gate `contents`' });
   const write = (name: string, text: string | Uint8Array): void => {

@@ -55,6 +55,7 @@ export async function startRegisterWorld(count: number, binary = process.env['QU
     admin,
     a: copyFolder(store),
     b: copyFolder(store),
+    controllerPid: () => controller.pid,
     killController: () => controller.kill(),
     /** Starts the controller again or, with a backup, a new cluster. */
     async startController(backup?: string, env?: Record<string, string>): Promise<void> {

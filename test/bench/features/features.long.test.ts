@@ -1,0 +1,17 @@
+import ava from 'ava';
+import { testSeed } from '../../support/seed.js';
+import { measureFleet } from './fleet.js';
+import type { Measured } from './meter.js';
+
+const test = process.platform === 'linux' ? ava : ava.skip;
+
+test('every job of the benchmark of features succeeds on a small fleet, and is measured', async (t) => {
+  t.timeout(600_000);
+  const all: Measured[] = [];
+  await measureFleet({ sites: 12, seed: testSeed(), profiles: undefined, record: (one) => all.push(one) });
+  t.deepEqual(new Set(all.map(({ through }) => through)), new Set(['command', 'agent', 'client', 'console']));
+  t.deepEqual(
+    all.filter(({ cpuMs, peakMb }) => !(cpuMs >= 0 && peakMb > 0)),
+    [],
+  );
+});

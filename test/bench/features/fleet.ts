@@ -1,0 +1,47 @@
+/** Runs every job on one fleet. */
+import path from 'node:path';
+import { seededRandom } from '../../support/random.js';
+import { startScene } from '../folders/scene.js';
+import {
+  browseConsole,
+  driveAgent,
+  operateByCommands,
+  readByCommands,
+  recoverByCommands,
+  requestByClient,
+  setUp,
+  writeByCommands,
+} from './jobs.js';
+import { manageKeys } from './keys.js';
+import { Meter, type MeterOptions } from './meter.js';
+
+interface FleetOptions extends Pick<MeterOptions, 'profiles' | 'record'> {
+  readonly sites: number;
+  readonly seed: number;
+}
+
+export async function measureFleet({ sites, seed, profiles, record }: FleetOptions): Promise<void> {
+  const scene = await startScene(profiles ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` } : {});
+  const { cluster, cwd } = scene;
+  const flags = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
+  const leaderPid = async () => cluster.node(await cluster.leader()).process?.pid;
+  const meter = new Meter({ cwd, flags, leaderPid, profiles, record });
+  const bench = { ...scene, meter, random: seededRandom(seed), sites };
+  await setUp(bench);
+  const fleet = await scene.startRouters(sites, ['site.v1', 'shared.v1']);
+  const agent = await scene.startAgent('agent', {
+    folder: path.join(cwd, 'site.d'),
+    check: 'echo "valid at $(date +%N)"',
+  });
+  await scene.quorate('apply -f fleet --applyset fleet --wait --wait-timeout 10m');
+  await writeByCommands(bench);
+  await driveAgent(bench, agent);
+  await requestByClient(bench);
+  await readByCommands(bench);
+  await browseConsole(bench);
+  await operateByCommands(bench);
+  await recoverByCommands(bench);
+  await Promise.all([agent.stop(), fleet.end()]);
+  await cluster.end();
+  await manageKeys(meter, sites);
+}
