@@ -13,11 +13,12 @@ const semiSpaceMebibytes = 8;
 const oldSpaceMebibytes = 2_000;
 
 /**
- * Returns the Node options to add. There are none if the operator has sized any part of the heap.
+ * Returns the Node options to add. There are none if the operator has sized any part of the heap, or profiles the process: a
+ * profiler's signal that arrives during the restart would kill it.
  * @param given the options of Node, from its command line and from `NODE_OPTIONS`
  */
 export function heapOptions(given: string, heapLimitBytes: number): readonly string[] {
-  if (/--max[-_](semi[-_]space|old[-_]space|heap)[-_]size/.test(given)) return [];
+  if (/--max[-_](semi[-_]space|old[-_]space|heap)[-_]size|--(cpu[-_])?prof\b/.test(given)) return [];
   const isLimitHigher = heapLimitBytes > 1.25 * oldSpaceMebibytes * 2 ** 20;
   return [
     `--max-semi-space-size=${semiSpaceMebibytes}`,

@@ -1,5 +1,6 @@
 /** Reads the resource use of a process from the kernel. */
 import { readFileSync } from 'node:fs';
+import { heapOptions } from '../../console/local/heap-options.js';
 
 export interface Cost {
   readonly cpuMs: number;
@@ -37,4 +38,10 @@ export function spentBetween(before: Cost, after: Cost): string {
 /** The highest resident memory that a running process has had. */
 export function peakMbOf(pid: number): number {
   return Math.round(Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024);
+}
+
+/** The variables with which a controller writes a CPU profile into `folder`, and has its usual heap. Empty without a folder. */
+export function profilingEnv(folder: string | undefined): Record<string, string> {
+  const options = [...heapOptions('', Infinity), '--cpu-prof', `--cpu-prof-dir=${folder}`];
+  return folder === undefined ? {} : { NODE_OPTIONS: options.join(' ') };
 }

@@ -14,7 +14,7 @@ import { type NatsConnection, openConnection } from '../../messaging/nats/connec
 import { findTool } from '../support/checkout.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';
-import { costOf } from './costs.js';
+import { costOf, profilingEnv } from './costs.js';
 import { type Etcd, startEtcd } from './etcd.js';
 import { type Measurement, measure, median } from './measure.js';
 
@@ -102,7 +102,7 @@ async function main(): Promise<void> {
     controllers: 3,
     // Raise the rate limit, because a single sender makes all requests.
     nodeArguments: ['--requests-per-second', '10000000'],
-    env: given.profile === undefined ? {} : { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${given.profile}` },
+    env: profilingEnv(given.profile),
   });
   const etcd = etcdBinary === undefined ? undefined : await startEtcd(etcdBinary, [], Number(given.clients));
   const connections = await Promise.all(

@@ -1,6 +1,7 @@
 /** Runs every job on one fleet. */
 import path from 'node:path';
 import { seededRandom } from '../../support/random.js';
+import { profilingEnv } from '../costs.js';
 import { startScene } from '../folders/scene.js';
 import {
   browseConsole,
@@ -21,7 +22,7 @@ interface FleetOptions extends Pick<MeterOptions, 'profiles' | 'record'> {
 }
 
 export async function measureFleet({ sites, seed, profiles, record }: FleetOptions): Promise<void> {
-  const scene = await startScene(profiles ? { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${profiles}` } : {});
+  const scene = await startScene(profilingEnv(profiles));
   const { cluster, cwd } = scene;
   const flags = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const leaderPid = async () => cluster.node(await cluster.leader()).process?.pid;

@@ -6,9 +6,14 @@ import { startCluster } from '../../support/cluster.js';
 const gibibyte = 2 ** 30;
 
 test("the heap limit is only ever lowered, and an operator's own heap options are not overridden", (t) => {
-  t.deepEqual(heapOptions('--cpu-prof', 4 * gibibyte), ['--max-semi-space-size=8', '--max-old-space-size=2000']);
+  t.deepEqual(heapOptions('--no-warnings', 4 * gibibyte), ['--max-semi-space-size=8', '--max-old-space-size=2000']);
   t.deepEqual(heapOptions('', gibibyte), ['--max-semi-space-size=8']);
   for (const given of ['--max-old-space-size=8000', '--max_semi_space_size 64', '--max-old-space-size-percentage=50'])
+    t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
+});
+
+test('a process that is being profiled is not restarted', (t) => {
+  for (const given of ['--cpu-prof', '--cpu-prof-dir=x --cpu-prof', '--prof'])
     t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
 });
 
