@@ -35,6 +35,7 @@ import { modelSchema } from '../schema.js';
 import { unsealSnapshot } from '../snapshots/backup-messages.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { SelfDurableModelStore } from '../types.js';
+import { BackgroundCheckpoints } from './background-checkpoints.js';
 import { ContentTables } from './content-tables.js';
 import { EntityTable } from './entity-table.js';
 import { JournalTable } from './journal-table.js';
@@ -44,7 +45,7 @@ import { parse } from './rows.js';
 const modelOptions = { synchronous: 'NORMAL' } as const;
 
 /** Number of journal rows after which the open SQLite transaction is committed automatically. */
-const gatheredRowsMax = 2_000;
+const gatheredRowsMax = 500;
 const gatheredBytesMax = 2 ** 20;
 
 export class SqliteModelStore implements SelfDurableModelStore {
@@ -53,6 +54,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   readonly #path: string;
   #database: Connection;
   #statements: ReturnType<typeof prepare>;
+  #checkpoints: BackgroundCheckpoints;
   #meta: ModelMeta | undefined;
   /**
    * Whether `#meta` still has to be written. Every batch changes the meta, but it is written only once, at the commit.
@@ -78,6 +80,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     this.#path = path;
     this.#database = openDatabase(path, modelSchema, modelOptions);
     this.#statements = prepare(this.#database);
+    this.#checkpoints = new BackgroundCheckpoints(this.#path);
     this.#reload();
   }
 
@@ -230,7 +233,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
     } finally {
       this.#lastEntity = undefined;
       this.#working = false;
-      if (this.#gathered >= gatheredRowsMax || this.contents.gatheredBytes >= gatheredBytesMax) this.commit();
+      const isBusy = this.#gathered >= gatheredRowsMax;
+      if (isBusy || this.contents.gatheredBytes >= gatheredBytesMax) this.commit();
+      if (isBusy) this.#checkpoints.request();
     }
   }
 
@@ -294,10 +299,12 @@ export class SqliteModelStore implements SelfDurableModelStore {
   exchange(exchange: () => void): void {
     // Discard uncommitted changes, which belong to the old model.
     this.#rollBack();
+    this.#checkpoints.stop();
     this.#database.close();
     exchange();
     this.#database = openDatabase(this.#path, modelSchema, modelOptions);
     this.#statements = prepare(this.#database);
+    this.#checkpoints = new BackgroundCheckpoints(this.#path);
     this.#cacheKibibytes = 0;
     this.#applySettings();
     this.#reload();
@@ -309,6 +316,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
     } catch {
       // Changes that could not be written are applied again from the log.
     }
+    this.#checkpoints.stop();
     this.#database.close();
   }
 
