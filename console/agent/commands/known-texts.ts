@@ -1,5 +1,5 @@
 /** Collects the texts that the output of a rule's command could quote, and divides them into public and private ones. */
-import { globSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { withMasks } from '../../../messaging/util/masks.js';
 import { textsIn } from '../../../messaging/util/private-keys.js';
@@ -29,12 +29,35 @@ const namedFilesMax = 200;
 const foldersMax = 16;
 const fileBytesMax = 4 * 1024 * 1024;
 
-/** Whether other users cannot read a file with this mode at this path. */
-export function isPrivateFile(path: string, mode: number): boolean {
+/**
+ * Whether other users cannot read a file with this mode at this path.
+ * @param closed remembers the folders that other users cannot enter, for a caller that asks about many files
+ */
+export function isPrivateFile(path: string, mode: number, closed = new Map<string, boolean>()): boolean {
   const isClosed = (folder: string): boolean =>
-    (tryOr(() => statSync(folder).mode, 0o001) & 0o001) === 0 ||
-    (dirname(folder) !== folder && isClosed(dirname(folder)));
-  return (mode & 0o004) === 0 || isClosed(dirname(tryOr(() => realpathSync(path), resolve(path))));
+    closed.getOrInsertComputed(
+      folder,
+      () =>
+        (tryOr(() => statSync(folder).mode, 0o001) & 0o001) === 0 ||
+        (dirname(folder) !== folder && isClosed(dirname(folder))),
+    );
+  return (mode & 0o004) === 0 || isClosed(dirname(tryOr(() => realpathSync.native(path), resolve(path))));
+}
+
+/**
+ * Returns a test that rules out most names that cannot lead to a file, without a system call for each. Configs have thousands
+ * of words that look like relative paths, such as addresses and host names.
+ */
+function createPathTest(): (folder: string, name: string) => boolean {
+  const listings = new Map<string, ReadonlySet<string> | undefined>();
+  // Names are compared in lower case, because some file systems ignore the case.
+  const list = (folder: string) =>
+    tryOr(() => new Set(readdirSync(folder).map((name) => name.toLowerCase())), undefined);
+  return (folder, name) => {
+    const [first = ''] = name.split('/', 1);
+    if (first === '' || first === '.' || name.includes('..') || /[^\w@+.-]/.test(first)) return true;
+    return listings.getOrInsertComputed(folder, list)?.has(first.toLowerCase()) ?? true;
+  };
 }
 
 /**
@@ -52,24 +75,31 @@ const pemLabels = /-----BEGIN [A-Z ]+-----/g;
 /** Also reads the files that are named in the output, in the commands or in other files, such as scripts and includes. */
 export function knownTexts(said: string, sources: Sources): KnownTexts {
   const { data, rendered, paths, commands, directory, ownFolder, secrets = [] } = sources;
-  const open = [textsOf(withMasks(data)), ...commands];
-  const hidden = [textsOf(data), ...secrets];
+  const open = [...textsOf(withMasks(data)), ...commands];
+  const hidden = [...textsOf(data), ...secrets];
   const written = new Set([...Object.keys(rendered), ...paths]);
   const named = new Set<string>();
   const isOther = (path: string): boolean => !written.has(path) && !named.has(path) && !isBelow(ownFolder, path);
+  const [followed, closed, mayLeadToFile] = [new Set<string>(), new Map<string, boolean>(), createPathTest()];
+  const pathsOf = (name: string, folders: readonly string[]): readonly string[] => {
+    const paths = folders.filter((folder) => mayLeadToFile(folder, name)).map((folder) => resolve(folder, name));
+    return paths.length === 0 ? paths : [...new Set(paths)].flatMap(matching);
+  };
   const follow = (text: string): void => {
+    if (followed.has(text)) return;
+    followed.add(text);
     const names = new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name));
     // A path may be relative to a folder that the same text names, as after `cd`.
     const folders = [directory, '.', ...[...names].filter(isFolder).slice(0, foldersMax)];
     for (const name of names)
-      for (const path of [...new Set(folders.map((folder) => resolve(folder, name)))].flatMap(matching)) {
+      for (const path of pathsOf(name, folders)) {
         if (named.size >= namedFilesMax) return;
         if (isOther(path) && isReadable(path)) named.add(path);
       }
   };
   // A rendered file may contain a secret from a private file, so its text never counts as public.
   const add = (path: string, mode: number, text: string): void => {
-    const isPrivate = isPrivateFile(path, mode);
+    const isPrivate = isPrivateFile(path, mode, closed);
     // Even a private script counts as public, because its messages and the programs that it runs appear in its output.
     const isScript = (mode & 0o100) !== 0 && text.startsWith('#!');
     if (isPrivate) hidden.push(text);
@@ -88,9 +118,9 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   return { open: inBothCases([...open, ...written, ...named, ownFolder]), hidden: inBothCases(hidden) };
 }
 
-/** Some programs, such as nginx, quote names in lower case. */
+/** Some programs, such as nginx, quote names in lower case. Equal texts count once, because each is searched for every word. */
 const inBothCases = (texts: readonly string[]): string =>
-  texts.flatMap((text) => [text, text.toLowerCase()]).join('\n');
+  [...new Set(texts.flatMap((text) => [text, text.toLowerCase()]))].join('\n');
 
 const isFolder = (name: string): boolean => /^\/\w/.test(name) && tryOr(() => statSync(name).isDirectory(), false);
 
@@ -106,4 +136,4 @@ function isReadable(path: string): boolean {
   return found?.isFile() === true && found.size > 0 && found.size <= fileBytesMax && !path.startsWith('/sys/');
 }
 
-const textsOf = (data: unknown): string => [JSON.stringify(data), ...textsIn(data)].join('\n');
+const textsOf = (data: unknown): readonly string[] => [JSON.stringify(data) ?? '', ...textsIn(data)];

@@ -1,11 +1,13 @@
 /** Which words of a site's files a reason may quote. With real files, in a folder that every user can enter. */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test from 'ava';
+import * as fc from 'fast-check';
 import { RuleCommands } from '../../../../../console/agent/commands/commands.js';
 import { knownTexts } from '../../../../../console/agent/commands/known-texts.js';
 import { withoutPrivateText } from '../../../../../console/agent/commands/private-text.js';
 import { rulesSchema } from '../../../../../console/agent/rules/rule-schema.js';
+import { testSeed } from '../../../../support/seed.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 
 for (const [title, folderMode, fileMode, text, shown] of [
@@ -89,4 +91,19 @@ test('the password of a proxy in the environment stays out of a reason', async (
       message: /^no way through http:\/\/shop\W?\[hidden\]\W?proxy/,
     });
   }
+});
+
+test('a secret stays hidden under any relative name, among thousands of words that only look like paths', (t) => {
+  const step = fc.stringMatching(/^[\w@+-][\w@+.-]{0,6}$/);
+  const prefix = fc.constantFrom('', './', 'none/../', '../site/');
+  const addresses = Array.from({ length: 2_000 }, (_, at) => `allow 10.${at}.0.0/16;`).join('\n');
+  const property = fc.property(prefix, fc.array(step, { minLength: 1, maxLength: 3 }), (before, steps) => {
+    const [directory, name] = [join(temporaryDirectory('names'), 'site'), `${steps.join('/')}.key`];
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), 'token hunter22', { mode: 0o600 });
+    const commands = [`${addresses}\ninclude ${before}${name};`];
+    const known = knownTexts('', { data: {}, rendered: {}, paths: [], commands, directory, ownFolder: '/none' });
+    t.is(withoutPrivateText('bad hunter22', known), 'bad [hidden]');
+  });
+  void fc.assert(property, { seed: testSeed(), numRuns: 30 });
 });
