@@ -13,6 +13,8 @@ import { readTextFile, reasonOf } from '../../../messaging/files/text-file.js';
 import { authorityNamePrefix } from '../../../messaging/nats/credentials/certificates.js';
 import { writeSecretFile } from '../../../messaging/nats/credentials/creds.js';
 import { createKeyPair } from '../../../messaging/nats/credentials/nkeys.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
+import { cached } from '../../../messaging/util/memoize.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { ignoringErrors } from '../../../messaging/util/try-or.js';
@@ -48,6 +50,8 @@ export class AuthStore {
   /** For a new deployment, the files that it has written. All others in the folder are somebody else's. */
   #written: Set<string> | undefined;
   #ignoresSecrets = false;
+  /** A command reads the record many times, and it has an entry for each router. */
+  readonly #parsed = boundedCache<string, Deployment>(1);
 
   constructor(directory: string) {
     this.directory = resolve(directory);
@@ -147,6 +151,13 @@ export class AuthStore {
   read(): Deployment {
     const remedy = 'Set --dir to the folder that `quorate deploy plan` or `quorate auth init` created.';
     const text = readTextFile(this.#recordFile, { remedy });
+    const deployment = cached(this.#parsed, text, () => this.#parse(text, remedy));
+    // Ignore errors, so that a read-only folder stays usable.
+    ignoringErrors(() => this.#ignoreSecrets());
+    return upgradedDeployment(deployment, this);
+  }
+
+  #parse(text: string, remedy: string): Deployment {
     let found: unknown;
     try {
       found = JSON.parse(text);
@@ -156,10 +167,7 @@ export class AuthStore {
         cause: error,
       });
     }
-    const deployment = validate(deploymentSchema, found, 'invalid-config', this.#recordFile);
-    // Ignore errors, so that a read-only folder stays usable.
-    ignoringErrors(() => this.#ignoreSecrets());
-    return upgradedDeployment(deployment, this);
+    return validate(deploymentSchema, found, 'invalid-config', this.#recordFile);
   }
 
   #ignoreSecrets(): void {

@@ -9,6 +9,7 @@ import { type NamedText, WrittenFiles } from '../../../messaging/files/written-f
 import { userClaimsOf } from '../../../messaging/nats/credentials/creds.js';
 import { publicKeyOf } from '../../../messaging/nats/credentials/nkeys.js';
 import { accessIn, entryIdOf, isRevoked } from '../../../messaging/rules/registers/key-register.js';
+import { memoized } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/wire/schemas/keys.js';
 import { type KeyFolder, signingSeed } from '../operator/signing-keys.js';
@@ -25,7 +26,10 @@ interface KeyFiles extends KeyFolder {
 /** Completes the register of a folder in operator mode. A folder with static keys has none. */
 export function upgradedDeployment(stored: Deployment, store: KeyFiles): Deployment {
   if (!isOperatorMode(stored)) return stored;
-  const registered = withAny(stored, unregistered(stored, [...listedKeys(stored), ...systemKeys(stored, store)]));
+  const registered = withAny(stored, [
+    ...unregisteredListed(stored),
+    ...unregistered(stored, systemKeys(stored, store)),
+  ]);
   return withAny(registered, unmarkedDeployKeys(registered, store));
 }
 
@@ -65,6 +69,8 @@ function listedKeys({ identities, leaves = [], revoked }: Deployment): readonly 
   ];
 }
 
+const unregisteredListed = memoized((stored: Deployment) => unregistered(stored, listedKeys(stored)));
+
 const textIn = (file: string): string => tryOr(() => readTextFile(file), '');
 
 /** A user of the system account may be recorded only in its creds file. */
@@ -86,7 +92,8 @@ export function unmarkedDeployKeys(
   store: KeyFiles,
   jwts: readonly string[] = [],
 ): readonly KeyEntry[] {
-  const readOnly = entriesOf(deployment).filter((entry) => accessIn(entry) === 'read-only');
+  const register = deployment.register?.filter(({ role }) => role !== 'router');
+  const readOnly = entriesOf({ ...deployment, register }).filter((entry) => accessIn(entry) === 'read-only');
   if (readOnly.length === 0) return [];
   const signer = tryOr(() => publicKeyOf(signingSeed(store, 'deploy')), null);
   const inFolder = readOnly
