@@ -106,10 +106,16 @@ export async function followLeader(
         wasBaking = progress?.state === 'baking' && progress.bakeLeftMs > 0;
         return wasBaking ? { dueInMs: progress?.bakeLeftMs ?? 0, isIdle: true } : { dueInMs: Infinity };
       },
-      { pauseMinMs: 100, ...options },
+      { pauseMinMs: pauseMinMsFor(begun), ...options },
     );
   }
   return known;
+}
+
+/** The leader judges every router of the rollout for each poll, so a large rollout is polled less often. */
+function pauseMinMsFor({ stages }: StagedRollout): number {
+  const routers = stages.reduce((sum, count) => sum + count, 0);
+  return Math.min(2_000, Math.max(100, routers / 3));
 }
 
 /** The leader may take several steps between two polls. */
