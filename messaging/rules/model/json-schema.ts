@@ -112,8 +112,13 @@ export class SchemaChecker {
     }
   }
 
-  /** Answers the first question, and as many further questions about data as begin within {@link sharedLimitMs}. */
+  /**
+   * Answers the leading questions that need no time limit. If there are none, answers the first question, and as many further
+   * questions about data as begin within {@link sharedLimitMs}.
+   */
   #checkLeading(questions: readonly SchemaQuestion[]): readonly (SchemaProblem | null)[] {
+    const quick = questions.findIndex((each) => each.data === undefined || !this.#passesQuickly(each));
+    if (quick !== 0) return Array(quick < 0 ? questions.length : quick).fill(null);
     const answers: (SchemaProblem | null)[] = [];
     const untilMs = performance.now() + sharedLimitMs;
     const failure = this.#bounded('data', () => {
