@@ -271,7 +271,11 @@ const routersRetryCommand = defineSessionCommand({
       schema: text(identifierSchema).optional(),
     }),
   },
-  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  settings: {
+    waitTimeoutMs: { ...waitSettings.waitTimeoutMs, describe: 'Fail if the routers have not reported after this time' },
+    ...clientSettings,
+    yes: yesSetting,
+  },
   examples: {
     'One router first': 'quorate routers retry edge-7',
     'All that reject a change or have drifted': 'quorate routers retry',
