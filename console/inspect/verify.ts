@@ -76,7 +76,7 @@ export async function verifyModels(
     remedy:
       agreeing.length === 0
         ? undefined
-        : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
+        : `Save that model, which may hold writes that the others lost: \`quorate snapshot save FILE ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
   });
 }
 

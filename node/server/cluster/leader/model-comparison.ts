@@ -229,5 +229,5 @@ function saveAndReplace({ config }: Pick<Context, 'config'>, node: string): stri
     deploy === null
       ? `start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\``
       : `replace its host: \`${deploy}\``;
-  return `Save its model, which may contain writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then ${replace}.`;
+  return `Save its model, which may contain writes that the others lost: \`quorate snapshot save FILE ${shellOption('node', node)}\`. Then ${replace}.`;
 }
