@@ -1,12 +1,13 @@
 /** `quorate verify` and the leader's own comparison on real controllers, with equal, changed and absent members. */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import type { ClusterEvent } from '../../../messaging/wire/schemas/events.js';
-import { callQuorate } from '../../support/cli.js';
+import { callQuorate, quorateOn } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { startLoad } from '../../support/load.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { writeEntities } from './directories.js';
 
@@ -78,6 +79,10 @@ test.serial(
     t.regex(stdout, /the models differ at r\d+@1/);
     t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
     t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
+    t.regex(stderr, new RegExp(`quorate snapshot save FILE --node ${victim}`));
+    const saved = join(temporaryDirectory('saved'), 'odd.snapshot');
+    t.like(await quorateOn(cluster)('snapshot', 'save', saved, '--node', victim), { code: 0 });
+    t.true(readFileSync(saved).includes('entity-x'));
     await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
     const backups = join(cluster.node(victim).dataDirectory, 'backups');
     await eventually(() => readdirSync(backups).some((name) => /^models-differ-.*\.snapshot$/.test(name)), {
