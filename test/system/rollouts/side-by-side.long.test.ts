@@ -62,7 +62,7 @@ test.serial(
 test.serial('an override aborts only a rollout that it contradicts, and does not write its other values', async (t) => {
   const world = await start(t);
   await world.apply(fleet(2, 2), '--until-stage 1');
-  t.regex(await world.apply(fleet(2, 3), world.override), /aborted.*not written/s);
+  t.regex(await world.apply(fleet(2, 3), world.override), /aborted.*skipped 1 change/s);
   await world.awaitRuns('web', '1 1 1');
   t.is(world.state(), '1 1 1 | 3 3 3');
   t.false(world.loads.includes('b web 2'));
