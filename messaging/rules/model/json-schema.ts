@@ -4,7 +4,7 @@
  *
  * A schema cannot stall the process that uses it. Patterns are matched in linear time (RE2), and remote references are
  * never fetched. Each check also has a time limit, because references and `anyOf` can multiply the work in ways that no
- * size limit prevents. Only small checks without references need none.
+ * size limit prevents.
  */
 import { createContext, Script } from 'node:vm';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
@@ -13,8 +13,6 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import draft04 from 'ajv-draft-04';
 import { RE2JS } from 're2js';
 import { boundedCache } from '../../util/caches.js';
-import { jsonBytes } from '../../util/json-size.js';
-import { tryOr } from '../../util/try-or.js';
 import { isJsonMap, type JsonMap, shortened } from '../../wire/kinds/document.js';
 import { Formats } from './schema-formats.js';
 import { isAnnotation, withOrdinaryKeys } from './schema-keywords.js';
@@ -44,8 +42,6 @@ const firstTimeoutFactor = 1.25;
 /** Checks that begin within this time of each other can share one time limit. */
 const sharedLimitMs = 10;
 const compiledMax = 64;
-/** For example, a schema of 1 KB and data of 10 KB. */
-const quickWorkMax = 10_000_000;
 
 const draft7 = 'json-schema.org/draft-07/schema';
 const dialects = new Map<string, new (options: Options) => Ajv>([
@@ -96,8 +92,7 @@ export class SchemaChecker {
 
   /** Validates data against a schema that has passed {@link checkSchema}. Returns null if the data is valid. */
   checkData(schema: JsonMap, data: unknown, stored?: unknown): SchemaProblem | null {
-    const question = { schema, data, stored };
-    return this.#passesQuickly(question) ? null : this.#bounded('data', () => this.#validate(question));
+    return this.#bounded('data', () => this.#validate({ schema, data, stored }));
   }
 
   /**
@@ -112,13 +107,8 @@ export class SchemaChecker {
     }
   }
 
-  /**
-   * Answers the leading questions that need no time limit. If there are none, answers the first question, and as many further
-   * questions about data as begin within {@link sharedLimitMs}.
-   */
+  /** Answers the first question, and as many further questions about data as begin within {@link sharedLimitMs}. */
   #checkLeading(questions: readonly SchemaQuestion[]): readonly (SchemaProblem | null)[] {
-    const quick = questions.findIndex((each) => each.data === undefined || !this.#passesQuickly(each));
-    if (quick !== 0) return Array(quick < 0 ? questions.length : quick).fill(null);
     const answers: (SchemaProblem | null)[] = [];
     const untilMs = performance.now() + sharedLimitMs;
     const failure = this.#bounded('data', () => {
@@ -132,14 +122,6 @@ export class SchemaChecker {
     });
     // If a later check was interrupted, it is repeated as the first of the next group, with the whole time limit.
     return answers.length > 0 ? answers : [failure];
-  }
-
-  /** Whether the data is valid, and that can be found out without a time limit, for which Node would start a thread. */
-  #passesQuickly(question: SchemaQuestion): boolean {
-    const key = JSON.stringify(question.schema);
-    const isQuick = () => this.#compiled.has(key) && isQuickCheck(key, jsonBytes(question.data));
-    // The check with a time limit reports any error.
-    return tryOr(() => isQuick() && this.#validate(question) === null, false);
   }
 
   #validate({ schema, data, stored }: SchemaQuestion): SchemaProblem | null {
@@ -175,15 +157,6 @@ export class SchemaChecker {
       }
     }
   }
-}
-
-/**
- * Whether a check is certain to take only milliseconds. Without these keywords, each part of a schema is applied at most once to
- * each part of the data, so the product of their sizes limits the work.
- */
-export function isQuickCheck(schemaJson: string, dataBytes: number): boolean {
-  const isCostly = /"(?:\$\w*[rR]ef|pattern\w*|format|uniqueItems|unevaluated\w+)":/.test(schemaJson);
-  return !isCostly && schemaJson.length * dataBytes <= quickWorkMax;
 }
 
 const isTimeout = (error: unknown): boolean => isJsonMap(error) && error['code'] === 'ERR_SCRIPT_EXECUTION_TIMEOUT';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import * as fc from 'fast-check';
-import { isQuickCheck, SchemaChecker, type SchemaProblem } from '../../../../../messaging/rules/model/json-schema.js';
+import { SchemaChecker, type SchemaProblem } from '../../../../../messaging/rules/model/json-schema.js';
 import { document, type JsonMap, schemaDocument } from '../../../../../messaging/wire/kinds/document.js';
 import { canonicalJson } from '../../../../../messaging/wire/model/entity-hash.js';
 
@@ -221,21 +221,4 @@ test('hashed JSON has the canonical form of RFC 8785', (t) => {
   const numbers = JSON.parse('[333333333.33333329,4.50,2e-3,1e-5,0.000000000000000000000000001,-0,1.0]');
   t.is(canonicalJson(numbers), '[333333333.3333333,4.5,0.002,0.00001,1e-27,0,1]');
   t.is(canonicalJson({ '\ufb33': 1, '😀': 2, 10: 3, 9: 4, '\r': 5 }), '{"\\r":5,"10":3,"9":4,"😀":2,"\ufb33":1}');
-});
-
-test('only a small check without references, patterns or comparisons of items runs without a time limit', (t) => {
-  const isQuick = (schema: JsonMap, dataBytes = 1_000) => isQuickCheck(JSON.stringify({ items: schema }), dataBytes);
-  t.true(isQuick({ required: ['a'], anyOf: [{ enum: [1, 2] }, { type: 'string', description: 'a pattern' }] }));
-  t.false(isQuick({ type: 'string' }, 1_000_000));
-  const costly = ['$ref', '$dynamicRef', '$recursiveRef', 'pattern', 'patternProperties', 'format', 'uniqueItems'];
-  for (const keyword of [...costly, 'unevaluatedItems']) t.false(isQuick({ [keyword]: 'x' }), keyword);
-});
-
-test('a repeated check, which may run without a time limit, gives the same answer as the first', (t) => {
-  const part = fc.constantFrom<JsonMap>({ type: 'string' }, { required: ['a'] }, { minimum: 0 }, { maxItems: 1 }, {});
-  const property = fc.property(part, part, fc.jsonValue({ maxDepth: 2 }), (one, other, v) => {
-    const [own, schema] = [new SchemaChecker(), { properties: { v: { allOf: [one, other] } } }];
-    t.deepEqual(own.checkData(schema, { v }), own.checkData(schema, { v }));
-  });
-  void fc.assert(property, { seed: 1, numRuns: 40 });
 });
