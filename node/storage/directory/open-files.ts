@@ -5,16 +5,21 @@
 import { statSync } from 'node:fs';
 
 export class OpenFiles {
-  readonly #identities = new Map<string, string | undefined>();
+  /** The recorded file of each path. Another thread can be given these, to check the same files. */
+  readonly identities: Map<string, string | undefined>;
+
+  constructor(identities: OpenFiles['identities'] = new Map()) {
+    this.identities = identities;
+  }
 
   /** Records which files these paths currently refer to. */
   opened(...paths: readonly string[]): void {
-    for (const path of paths) this.#identities.set(path, identityOf(path));
+    for (const path of paths) this.identities.set(path, identityOf(path));
   }
 
   /** Describes the first path that no longer refers to its recorded file. Returns null if there is no such path. */
   lost(): string | null {
-    for (const [path, identity] of this.#identities) {
+    for (const [path, identity] of this.identities) {
       try {
         const found = identityOf(path);
         if (found !== identity)

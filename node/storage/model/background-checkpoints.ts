@@ -11,6 +11,8 @@ export const checkpointState = { idle: 0, requested: 1, running: 2 } as const;
 
 export interface CheckpointJob {
   readonly path: string;
+  /** The files that the member has open. */
+  readonly identities: OpenFiles['identities'];
   readonly state: Int32Array;
 }
 
@@ -35,8 +37,6 @@ export class BackgroundCheckpoints {
 
   /** Starts a checkpoint, unless one is under way. Returns whether it has. */
   request(): boolean {
-    // The thread opens the database by its path, which must still lead to the same files.
-    if (this.#files.lost() !== null) return false;
     this.#thread ??= this.#start();
     const { worker, state, idleTimer } = this.#thread;
     if (Atomics.compareExchange(state, 0, idle, requested) !== idle) return false;
@@ -57,7 +57,11 @@ export class BackgroundCheckpoints {
   }
 
   #start(): Thread {
-    const job = { path: this.#path, state: new Int32Array(new SharedArrayBuffer(4)) };
+    const job = {
+      path: this.#path,
+      identities: this.#files.identities,
+      state: new Int32Array(new SharedArrayBuffer(4)),
+    };
     const worker = new Worker(new URL('./checkpoint-thread.js', import.meta.url), { workerData: job });
     // If the thread fails to start, the request stays open until the idle timer has ended the thread.
     worker.on('error', () => {}).unref();

@@ -363,3 +363,16 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     t.throws(() => store.transaction(() => store.transaction(() => 1)));
   });
 }
+
+/** Creates enough services at once for the store to commit them, and to ask for a checkpoint. */
+export function writeBurst(store: ModelStore): void {
+  const from = (store.meta()?.position.index ?? 0) + 1;
+  store.transaction(() => {
+    for (let index = from; index < from + 500; index += 1) {
+      const service = entity('service', `s${index}`);
+      store.insert(service, []);
+      store.appendJournal(change(index, service));
+      store.putMeta(metaAt(index));
+    }
+  });
+}

@@ -4,12 +4,15 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs, { mkdirSync, readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { rootsIn } from '../../../messaging/contents/references.js';
 import { applyBatch, type Command } from '../../../node/model/index.js';
 import { WriteMark, writeMarkNames } from '../../../node/storage/directory/write-mark.js';
 import { openStorage, type Storage } from '../../../node/storage/index.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
+import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
+import { Database } from '../../../node/storage/sqlite.js';
 import { seededRandom } from '../../support/random.js';
 import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -158,5 +161,43 @@ withLoops('a power cut keeps an upload whole, across a change of leader, a compa
     }
     t.deepEqual(contentsIn(follower).hold?.roots, rootsIn(files));
     for (const each of members) await each.close();
+  });
+});
+
+/** Whether a checkpoint had begun to copy pages and has not ended, according to the header of SQLite's shared memory. */
+function isCheckpointUnfinished(path: string): boolean {
+  const header = readFileSync(`${path}-shm`);
+  const [copied, attempted] = [header.readUInt32LE(96), header.readUInt32LE(128)];
+  return attempted > copied;
+}
+
+withLoops('a kill or a power cut during a checkpoint of the thread leaves the model whole', async (t) => {
+  t.timeout(300_000);
+  const image = join(temporaryDirectory('power'), 'disk');
+  execFileSync('mkfs.ext4', ['-q', '-b', '4096', '-J', 'size=4', '-N', '256', image, '320M']);
+  const child = fileURLToPath(new URL('./checkpoint-child.js', import.meta.url));
+  const assertWhole = (folder: string, durableIndex: number): void => {
+    const path = join(folder, 'model.db');
+    const store = new SqliteModelStore(path);
+    const index = store.meta()?.position.index ?? 0;
+    t.true(index >= durableIndex && durableIndex > 0, `${index} of ${durableIndex}`);
+    t.is(store.countsByKind()['service'], index);
+    store.close();
+    const database = new Database(path);
+    t.is(database.pragma('integrity_check', { simple: true }), 'ok');
+    database.close();
+  };
+  await mounted(image, async (folder) => {
+    const path = join(folder, 'model.db');
+    for (let interrupted = 0; interrupted < 5;) {
+      const { signal, stdout } = spawnSync(process.execPath, [child, path], { timeout: 60_000 });
+      t.assert(signal === 'SIGKILL', 'the thread has made a checkpoint');
+      if (isCheckpointUnfinished(path)) interrupted += 1;
+      // This is the worst case: the copied pages have reached the disk, but nothing else that was unsynced.
+      execFileSync('sync', [path]);
+      execFileSync('cp', ['--sparse=always', '--remove-destination', image, `${image}-cut`]);
+      await mounted(`${image}-cut`, (after) => assertWhole(after, Number(stdout)));
+      assertWhole(folder, Number(stdout));
+    }
   });
 });

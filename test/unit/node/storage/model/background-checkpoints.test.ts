@@ -1,5 +1,5 @@
 /** The checkpoints that a thread makes while the model is written quickly. With real files. */
-import { copyFileSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
@@ -7,23 +7,10 @@ import * as fc from 'fast-check';
 import { BackgroundCheckpoints } from '../../../../../node/storage/model/background-checkpoints.js';
 import { SqliteModelStore } from '../../../../../node/storage/model/model-store.js';
 import { Database } from '../../../../../node/storage/sqlite.js';
-import { change, entity, metaAt } from '../../../../core/storage/model-store-contract.js';
+import { metaAt, writeBurst } from '../../../../core/storage/model-store-contract.js';
 import { testSeed } from '../../../../support/seed.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 import { eventually } from '../../../../support/wait.js';
-
-/** Creates enough services at once for the store to commit them, and to ask for a checkpoint. */
-function writeBurst(store: SqliteModelStore): void {
-  const from = (store.meta()?.position.index ?? 0) + 1;
-  store.transaction(() => {
-    for (let index = from; index < from + 500; index += 1) {
-      const service = entity('service', `s${index}`);
-      store.insert(service, []);
-      store.appendJournal(change(index, service));
-      store.putMeta(metaAt(index));
-    }
-  });
-}
 
 test('a burst of writes reaches model.db while the writing thread does nothing', async (t) => {
   const path = join(temporaryDirectory('burst'), 'model.db');
@@ -66,12 +53,18 @@ test('whenever the model is closed or exchanged, the thread has let go of it, an
   await fc.assert(property, { seed: testSeed(), numRuns: 2, endOnFailure: true });
 });
 
-test('no thread is started for a path that leads to another file by now', (t) => {
+test('the thread does not write to a file that has replaced the model', async (t) => {
   const path = join(temporaryDirectory('replaced'), 'model.db');
   const store = new SqliteModelStore(path);
   const checkpoints = new BackgroundCheckpoints(path);
   copyFileSync(path, `${path}.copy`);
+  const bytes = readFileSync(`${path}.copy`);
+  store.transaction(() => store.putMeta(metaAt(1)));
+  store.commit();
+  t.true(checkpoints.request());
   renameSync(`${path}.copy`, path);
-  t.false(checkpoints.request());
+  await eventually(() => checkpoints.request(), { what: 'the end of the first request' });
+  checkpoints.stop();
+  t.true(readFileSync(path).equals(bytes));
   store.close();
 });
