@@ -13,12 +13,11 @@ const semiSpaceMebibytes = 8;
 const oldSpaceMebibytes = 2_000;
 
 /**
- * Returns the Node options to add. There are none if the operator has sized any part of the heap, or profiles the process: a
- * profiler's signal that arrives during the restart would kill it.
+ * Returns the Node options to add. There are none if the operator has sized any part of the heap.
  * @param given the options of Node, from its command line and from `NODE_OPTIONS`
  */
 export function heapOptions(given: string, heapLimitBytes: number): readonly string[] {
-  if (/--max[-_](semi[-_]space|old[-_]space|heap)[-_]size|--(cpu[-_])?prof\b/.test(given)) return [];
+  if (/--max[-_](semi[-_]space|old[-_]space|heap)[-_]size/.test(given)) return [];
   const isLimitHigher = heapLimitBytes > 1.25 * oldSpaceMebibytes * 2 ** 20;
   return [
     `--max-semi-space-size=${semiSpaceMebibytes}`,
@@ -31,12 +30,16 @@ export function namesDescriptor(argv: readonly string[], env: NodeJS.ProcessEnv)
   return [...argv, ...Object.values(env)].some((value) => /\/(dev|proc\/self)\/fd\//.test(value ?? ''));
 }
 
+/** Whether the options start a profiler. Its signal would kill the process if it arrived during a restart. */
+export const startsProfiler = (given: string): boolean => /--(cpu[-_])?prof(\s|$)/.test(given);
+
 /** Re-executes the process with the heap options. Returns only if that is unnecessary or impossible. */
 export function restartWithHeapOptions(): void {
   const { execArgv, execPath, argv0, argv, env } = process;
-  const added = heapOptions([...execArgv, env['NODE_OPTIONS'] ?? ''].join(' '), getHeapStatistics().heap_size_limit);
+  const given = [...execArgv, env['NODE_OPTIONS'] ?? ''].join(' ');
+  const added = heapOptions(given, getHeapStatistics().heap_size_limit);
   // Do not re-execute a child of `fork`, because its IPC channel to the parent would be lost.
-  if (added.length === 0 || process.send !== undefined || namesDescriptor(argv, env)) return;
+  if (added.length === 0 || process.send !== undefined || namesDescriptor(argv, env) || startsProfiler(given)) return;
   try {
     process.execve?.(execPath, [argv0, ...added, ...execArgv, ...argv.slice(1)], env);
   } catch {

@@ -1,7 +1,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import test from 'ava';
-import { heapOptions, namesDescriptor } from '../../../console/local/heap-options.js';
+import { heapOptions, namesDescriptor, startsProfiler } from '../../../console/local/heap-options.js';
 import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const gibibyte = 2 ** 30;
 
@@ -12,9 +13,9 @@ test("the heap limit is only ever lowered, and an operator's own heap options ar
     t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
 });
 
-test('a process that is being profiled is not restarted', (t) => {
-  for (const given of ['--cpu-prof', '--cpu-prof-dir=x --cpu-prof', '--prof'])
-    t.deepEqual(heapOptions(given, 4 * gibibyte), [], given);
+test('only an option that starts a profiler counts as profiling', (t) => {
+  for (const given of ['--cpu-prof', '--cpu-prof --cpu-prof-dir=x', '--prof ']) t.true(startsProfiler(given), given);
+  for (const given of ['', '--cpu-prof-dir=x', '--heap-prof']) t.false(startsProfiler(given), given);
 });
 
 test('a controller that reads a setting from an inherited descriptor is not restarted', (t) => {
@@ -30,4 +31,11 @@ onLinux('a controller runs with the heap options and keeps its original process 
   t.teardown(() => cluster.end());
   t.regex(readFileSync(`/proc/${cluster.node('n1').process?.pid}/cmdline`, 'utf8'), /--max-semi-space-size=8\0/);
   t.notRegex(cluster.node('n1').logs(), /Warning/);
+});
+
+onLinux('a controller that is being profiled is not restarted', async (t) => {
+  const env = { NODE_OPTIONS: `--cpu-prof --cpu-prof-dir=${temporaryDirectory('profiles')}` };
+  const cluster = await startCluster({ controllers: 1, env });
+  t.teardown(() => cluster.end());
+  t.notRegex(readFileSync(`/proc/${cluster.node('n1').process?.pid}/cmdline`, 'utf8'), /--max-semi-space-size/);
 });
