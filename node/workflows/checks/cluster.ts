@@ -17,6 +17,7 @@ import {
   heardNow,
   inabilityIn,
   isHealthy,
+  isMemberNow,
   placeIn,
   rivalRemedy,
   statusesNow,
@@ -132,10 +133,10 @@ export const oneCluster: Check = {
   },
 };
 
-/** Checks that all members are on the same timeline. A different timeline means that a single member was restored. */
 const timelineRemedy = (node = 'ID'): string =>
   `The member whose timeline differs may hold changes that the others lack, so save its model with \`quorate snapshot save FILE ${shellOption('node', node)}\`. Then remove it, make it blank with \`quorate reset --data-dir DIR\`, and join it again.`;
 
+/** Checks that all members are on the same timeline. A different timeline means that a single member was restored. */
 export const oneTimeline: Check = {
   name: 'one-timeline',
   remedy: timelineRemedy(),
@@ -145,6 +146,8 @@ export const oneTimeline: Check = {
     const members = heardNow(facts).filter(
       ({ status }) =>
         status.clusterId === facts.clusterId &&
+        // The last status of a member that a recovery has removed still claims membership.
+        isMemberNow(facts, status.node) &&
         status.state === 'member' &&
         status.position !== null &&
         status.node !== leaving,

@@ -215,6 +215,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     // A restore began a new timeline while the member was away. It must still be possible to remove or replace that member.
     ['ok', join, heard('c', { epoch: 2, ageMs: 60_000 }), /are on one timeline/],
     ['ok', remove, heard('c', { epoch: 2 }), /all reachable members are/],
+    // A recovery has removed z, whose last status is still fresh.
+    ['ok', join, heard('z', { epoch: 2 }), /members are on one/],
     ['fail', remove, heard('b', { epoch: 2 }), /b on other \(epoch 2\)/],
   ],
   'candidate-not-member': [
