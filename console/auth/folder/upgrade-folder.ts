@@ -92,6 +92,7 @@ export function unmarkedDeployKeys(
   store: KeyFiles,
   jwts: readonly string[] = [],
 ): readonly KeyEntry[] {
+  // A router has no deploy key, and validating the entries of a large fleet would slow every command down.
   const register = deployment.register?.filter(({ role }) => role !== 'router');
   const readOnly = entriesOf({ ...deployment, register }).filter((entry) => accessIn(entry) === 'read-only');
   if (readOnly.length === 0) return [];
