@@ -113,7 +113,7 @@ export async function followLeader(
 }
 
 /** The leader judges every router of the rollout for each poll, so a large rollout is polled less often. */
-function pauseMinMsFor({ stages }: StagedRollout): number {
+export function pauseMinMsFor({ stages }: Pick<StagedRollout, 'stages'>): number {
   const routers = stages.reduce((sum, count) => sum + count, 0);
   return Math.min(2_000, Math.max(100, routers / 3));
 }

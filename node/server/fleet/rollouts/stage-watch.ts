@@ -15,7 +15,7 @@ import type { StageDecision } from './stage-state.js';
 import { WindowWaits } from './window-waits.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
-const drivenForMs = 10_000;
+export const drivenForMs = 10_000;
 /** Routers normally report without being asked. Once no report has come for this time, the leader prompts the rest. */
 const promptAfterMs = 1_000;
 
