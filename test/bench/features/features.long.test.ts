@@ -9,9 +9,9 @@ test('every job of the benchmark of features succeeds on a small fleet, and is m
   t.timeout(600_000);
   const all: Measured[] = [];
   await measureFleet({ sites: 12, seed: testSeed(), profiles: undefined, record: (one) => all.push(one) });
-  t.deepEqual(new Set(all.map(({ through }) => through)), new Set(['command', 'agent', 'client', 'console']));
+  t.deepEqual(new Set(all.map(({ through }) => through)), new Set(['command', 'none', 'agent', 'client', 'console']));
   t.deepEqual(
-    all.filter(({ cpuMs, peakMb }) => !(cpuMs >= 0 && peakMb > 0)),
+    all.filter(({ through, cpuMs, peakMb }) => through !== 'none' && !(cpuMs >= 0 && peakMb > 0)),
     [],
   );
 });

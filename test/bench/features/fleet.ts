@@ -27,14 +27,15 @@ export async function measureFleet({ sites, seed, profiles, record }: FleetOptio
   const flags = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const leaderPid = async () => cluster.node(await cluster.leader()).process?.pid;
   const meter = new Meter({ cwd, flags, leaderPid, profiles, record });
-  const bench = { ...scene, meter, random: seededRandom(seed), sites };
-  await setUp(bench);
+  const empty = { ...scene, meter, random: seededRandom(seed), sites };
+  await setUp(empty);
   const fleet = await scene.startRouters(sites, ['site.v1', 'shared.v1']);
   const agent = await scene.startAgent('agent', {
     folder: path.join(cwd, 'site.d'),
     check: 'echo "valid at $(date +%N)"',
   });
   await scene.quorate('apply -f fleet --applyset fleet --wait --wait-timeout 10m');
+  const bench = { ...empty, meter: await meter.withoutRoutine() };
   await writeByCommands(bench);
   await driveAgent(bench, agent);
   await requestByClient(bench);

@@ -88,7 +88,7 @@ export async function operateByCommands({ meter, cluster }: Bench): Promise<void
 }
 
 /** Leaves one controller, which is stopped. */
-export async function recoverByCommands({ meter: given, cluster, quorate }: Bench): Promise<void> {
+export async function recoverByCommands({ meter: given, cluster }: Bench): Promise<void> {
   await cluster.settles();
   const survivor = await cluster.leader();
   const { process: running, dataDirectory } = cluster.node(survivor);
@@ -97,9 +97,6 @@ export async function recoverByCommands({ meter: given, cluster, quorate }: Benc
   await cluster.waitUntil((all) => all.get(survivor)?.raft?.role !== 'leader', 'the loss of the quorum');
   const confirmed = `--yes --i-understand ${survivor}`;
   await meter.command(`recover ${survivor} ${confirmed}`, { job: 'recover' });
-  // The checks count the lost members until their last statuses are out of date.
-  const mayMigrate = () => quorate('migrate --rollback --dry-run').catch(() => false);
-  await eventually(mayMigrate, { what: 'the checks of the migration', timeoutMs });
   await meter.command(`migrate --rollback ${confirmed}`, { job: 'migrate --rollback' });
   await meter.command(`migrate ${confirmed}`, { job: 'migrate' });
   await cluster.stop(survivor);

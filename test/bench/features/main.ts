@@ -32,15 +32,18 @@ async function measure(sites: number, profiles?: string): Promise<readonly Measu
 const sites = Number(given.sites);
 const [small, large] = [await measure(sites), await measure(factor * sites, given.profile)];
 const row = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
-console.log(`${sites} and ${factor * sites} sites, seed ${seed}. The leader's time includes its routine work.\n`);
+console.log(
+  `${sites} and ${factor * sites} sites, seed ${seed}. The leader's routine work is subtracted from its time.\n`,
+);
 row(['through', 'job', 'CPU, ms', 'growth', 'peak, MB', "leader's CPU, ms", 'growth', 'elapsed, ms']);
 row(['---', '---', ...Array(6).fill('---:')]);
 for (const [at, one] of small.entries()) {
   const other = large[at] ?? one;
   const both = (key: 'cpuMs' | 'peakMb' | 'leaderCpuMs' | 'tookMs') =>
-    `${Math.round(one[key])} → ${Math.round(other[key])}`;
+    Number.isNaN(one[key]) ? '' : `${Math.round(one[key])} → ${Math.round(other[key])}`;
   // The kernel counts in steps of 10 ms.
-  const growth = (key: 'cpuMs' | 'leaderCpuMs') => (other[key] / Math.max(10, one[key])).toFixed(1);
+  const growth = (key: 'cpuMs' | 'leaderCpuMs') =>
+    Number.isNaN(one[key]) ? '' : (other[key] / Math.max(10, one[key])).toFixed(1);
   row([
     one.through,
     one.job,

@@ -1,12 +1,16 @@
 /** Measures what one job costs the process that a user waits for, and the leader. Needs Linux. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { quorateWith } from '../../support/cli.js';
 import { runQuorate } from '../../support/process.js';
 import { costOf, cpuMsWithChildren, peakMbOf } from '../costs.js';
 import { timeoutMs } from '../folders/scene.js';
 
-export type Interface = 'command' | 'console' | 'client' | 'agent';
+export type Interface = 'command' | 'console' | 'client' | 'agent' | 'none';
+
+/** Long enough for two heartbeats of each router. */
+const idleMs = 10_000;
 
 interface Own {
   readonly cpuMs: number;
@@ -17,6 +21,7 @@ export interface Measured extends Own {
   readonly through: Interface;
   readonly job: string;
   readonly tookMs: number;
+  /** Without the leader's routine work, once that has been measured. */
   readonly leaderCpuMs: number;
 }
 
@@ -32,6 +37,8 @@ export interface MeterOptions {
   /** The flags that every command gets. */
   readonly flags: readonly string[];
   readonly leaderPid: () => Promise<number | undefined> | number | undefined;
+  /** The share of a core that the leader uses while it has no job. */
+  readonly routineShare?: number;
   /** A folder for the CPU profiles of the commands. */
   readonly profiles: string | undefined;
   readonly record: (measured: Measured) => void;
@@ -47,6 +54,13 @@ export class Meter {
 
   with(changes: Partial<MeterOptions>): Meter {
     return new Meter({ ...this.#options, ...changes });
+  }
+
+  /** Measures the work of an idle leader, and returns a meter that subtracts it. */
+  async withoutRoutine(): Promise<Meter> {
+    const idle = async (): Promise<Own> => sleep(idleMs, { cpuMs: Number.NaN, peakMb: Number.NaN });
+    const { leaderCpuMs, tookMs } = await this.#measure('none', `${idleMs / 1_000} s of routine work`, idle);
+    return this.with({ routineShare: leaderCpuMs / tookMs });
   }
 
   /**
@@ -82,8 +96,8 @@ export class Meter {
   }
 
   /** For a process that keeps running. */
-  running(through: Interface, job: string, pid: number, work: () => Promise<unknown>): Promise<void> {
-    return this.#measure(through, job, async () => {
+  async running(through: Interface, job: string, pid: number, work: () => Promise<unknown>): Promise<void> {
+    await this.#measure(through, job, async () => {
       // This resets the peak of its memory.
       writeFileSync(`/proc/${pid}/clear_refs`, '5');
       const cpuMs = () => (through === 'agent' ? cpuMsWithChildren(pid) : costOf(pid).cpuMs);
@@ -93,11 +107,14 @@ export class Meter {
     });
   }
 
-  async #measure(through: Interface, job: string, work: () => Promise<Own>): Promise<void> {
+  async #measure(through: Interface, job: string, work: () => Promise<Own>): Promise<Measured> {
     const leader = (await this.#options.leaderPid()) ?? Number.NaN;
     const [beganAtMs, before] = [performance.now(), costOf(leader).cpuMs];
     const own = await work();
-    const [tookMs, leaderCpuMs] = [performance.now() - beganAtMs, costOf(leader).cpuMs - before];
-    this.#options.record({ through, job, ...own, tookMs, leaderCpuMs });
+    const tookMs = performance.now() - beganAtMs;
+    const leaderCpuMs = Math.max(0, costOf(leader).cpuMs - before - tookMs * (this.#options.routineShare ?? 0));
+    const measured = { through, job, ...own, tookMs, leaderCpuMs };
+    this.#options.record(measured);
+    return measured;
   }
 }
