@@ -23,3 +23,8 @@ export function sizedCache<Key extends {}, Value extends {}>(
     sizeCalculation: (value, key) => bytesOf(value, key) + entryBytes,
   });
 }
+
+/** Also frees an entry that was not used for `idleMs`. */
+export function expiringCache<Key extends {}, Value extends {}>(entriesMax: number, idleMs: number) {
+  return new LRUCache<Key, Value>({ max: entriesMax, ttl: idleMs, ttlAutopurge: true, updateAgeOnGet: true });
+}

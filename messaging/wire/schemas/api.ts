@@ -435,7 +435,7 @@ export const apiVerbs = {
     params: undoParameters.extend({
       /** Also returns all writes of the undo, unless they are too large for a rollout. */
       writes: z.boolean().default(false),
-      /** With `writes`: skips this many, and returns only as many as fit. */
+      /** With `writes`: skips this many, and returns only as many as fit. A later page may come from the plan of the first. */
       writesFrom: z.int().min(0).optional(),
     }),
     result: undoPlanSchema.extend({

@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { ModelOverlay } from '../../../messaging/rules/model/overlay.js';
 import { type Likeness, likenessOfStep, mostUnusual } from '../../../messaging/rules/model/unusual-changes.js';
+import type { PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
 import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/wire/errors.js';
 import { nthRequestId, parseApplyRequestId, revertIdOf, seriesOf } from '../../../messaging/wire/identifiers.js';
@@ -37,7 +38,6 @@ import {
   type Stamp,
   unfinishedRollouts,
 } from '../../model/index.js';
-import { pendingWriteOf } from '../../model/rollout-policy.js';
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
 import { LaterChanges } from './later-changes.js';
@@ -170,11 +170,11 @@ async function stepsToList(steps: readonly UndoStep[]): Promise<readonly UndoSte
 
 /** All writes of an undo, if they fit into a rollout. With `from`, one page of them. */
 export function listedWrites(
-  commands: Undo['commands'],
+  writes: readonly PendingWrite[],
   from: number | undefined,
 ): Pick<ApiResult<'model.plan-undo'>, 'writes' | 'writeCount'> {
-  const writes = commands.map(pendingWriteOf);
-  if (from === undefined) return jsonBytes(writes) <= inlinePlanBytesMax ? { writes } : { writeCount: writes.length };
+  if (from === undefined)
+    return jsonBytes(writes) <= inlinePlanBytesMax ? { writes: [...writes] } : { writeCount: writes.length };
   return { writes: [...firstWithin(writes.slice(from), writes.length, inlinePlanBytesMax)], writeCount: writes.length };
 }
 

@@ -59,6 +59,22 @@ test('the console rolls a large undo out', async (t) => {
   t.deepEqual(await stored(), withVersion(liveConfigs, 4));
 });
 
+test('the pages of a large undo come from one plan, and name the versions that it saw', async (t) => {
+  const client = cluster.api;
+  const before = await stored();
+  const undo = { change: undoIn(await succeed(all(6))).split(' ')[2] ?? '' };
+  const page = (writesFrom: number) => client.request('model.plan-undo', { ...undo, writes: true, writesFrom });
+  const { writes = [], writeCount = 0 } = await page(0);
+  t.true(writes.length < writeCount);
+  const [last] = (await page(writeCount - 1)).writes ?? [];
+  const { kind = '', id = '' } = last ?? {};
+  const { entity } = await client.request('model.update', { kind, id, patch: { tags: { later: 'true' } } });
+  t.like(await page(writeCount - 1), { mayRun: true, writes: [{ id, version: entity.version - 1 }] });
+  t.false((await page(0)).mayRun);
+  await client.request('model.update', { kind, id, patch: { tags: { later: null } } });
+  await succeed(applyLine(before));
+});
+
 test('an undo in stages gives a pruned entity its name back, also after a failed canary', async (t) => {
   const before = await stored();
   const withService = (id: string, version: number): string => {

@@ -1,6 +1,7 @@
 /** Verbs that change entities, or undo such a change. */
 
-import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import { expiringCache } from '../../../../messaging/util/caches.js';
+import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
 import {
   type EntityCommand,
@@ -42,6 +43,9 @@ export function writeVerbs({ position }: Serving, writer: Writer) {
   } satisfies Partial<ApiHandlers>;
 }
 
+const pagedUndosMax = 2;
+const pagePauseMaxMs = 30_000;
+
 export function undoVerbs(
   { storage }: Context,
   { replica, routerService }: Serving,
@@ -49,18 +53,33 @@ export function undoVerbs(
   repeats: Idempotency,
   history: History,
 ) {
+  async function planned(params: ApiParsedParams<'model.plan-undo'>, context: RequestContext) {
+    await readBarrier(replica());
+    const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), schemas);
+    const reports = routerService().reports.progress();
+    const past = await pastRejections(history);
+    const answer = {
+      ...plan,
+      failedBefore: await failedBefore(storage.model, steps, reports, past),
+      ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
+    };
+    return { answer, writes: params.writes ? commands.map(pendingWriteOf) : [] };
+  }
+
+  /**
+   * The later pages of an undo's writes come from the plan of the first, because planning for each would take quadratic time.
+   * Each write names the version that it expects, so a change in between is not overwritten.
+   */
+  const paged = expiringCache<string, Awaited<ReturnType<typeof planned>>>(pagedUndosMax, pagePauseMaxMs);
+
   return {
     'model.plan-undo': async (params, context) => {
-      await readBarrier(replica());
-      const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), schemas);
-      const reports = routerService().reports.progress();
-      const past = await pastRejections(history);
-      return {
-        ...plan,
-        failedBefore: await failedBefore(storage.model, steps, reports, past),
-        ...(params.writes && listedWrites(commands, params.writesFrom)),
-        ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
-      };
+      const { change, only, overwrite, writesFrom = 0 } = params;
+      const key = JSON.stringify([change, only, overwrite]);
+      const undo = (writesFrom > 0 && paged.get(key)) || (await planned(params, context));
+      if (!params.writes) return undo.answer;
+      if (params.writesFrom !== undefined) paged.set(key, undo);
+      return { ...undo.answer, ...listedWrites(undo.writes, params.writesFrom) };
     },
     'model.undo': (params, context) =>
       // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a
