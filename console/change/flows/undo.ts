@@ -35,7 +35,7 @@ import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
-import { isRolloutLock, undoIntent } from '../write/undo-intent.js';
+import { isRolloutLock, readUndoPlan, undoIntent } from '../write/undo-intent.js';
 
 export interface UndoOptions extends ClientSettings, StageFlags, WaitSettings, ConfirmFlags {
   readonly change: string;
@@ -66,10 +66,7 @@ async function prepareUndo(
   const { out, signal } = context;
   const { change, only, requestId } = given;
   const ask = (through: number) =>
-    out.during(
-      'Asking the leader',
-      client.request('model.plan-undo', { change, only, overwrite: through, writes: true }, { requestId }),
-    );
+    out.during('Asking the leader', readUndoPlan(client, { change, only, overwrite: through }, { requestId }));
   const first = await ask(0);
   const params = { change, only, overwrite: given.overwrite ? first.position.index : 0 };
   const answer = first.mayRun || !given.overwrite ? first : await ask(params.overwrite);

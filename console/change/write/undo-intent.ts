@@ -1,11 +1,12 @@
 /** Turns the leader's plan of an undo into an intent, for the command line and the console. */
 
 import { hash } from 'node:crypto';
+import type { ApiClient, RequestOptions } from '../../../messaging/clients/api/client.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
-import type { UndoObstacle } from '../../../messaging/wire/schemas/changes.js';
+import { type UndoObstacle, undoStepsMax } from '../../../messaging/wire/schemas/changes.js';
 import { stepsOfUndo } from '../rollout/plan/edit-plan.js';
 import type { RolloutState } from '../rollout/plan/plan-delivery.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
@@ -21,6 +22,18 @@ interface Options {
 }
 
 export const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
+
+/** Reads the plan with its writes. If the writes have displaced steps from the answer, it reads the steps separately. */
+export async function readUndoPlan(
+  client: ApiClient,
+  target: UndoTarget,
+  options: RequestOptions,
+): Promise<ApiResult<'model.plan-undo'>> {
+  const plan = await client.request('model.plan-undo', { ...target, writes: true }, options);
+  if (plan.steps.length >= Math.min(plan.writes?.length ?? 0, undoStepsMax)) return plan;
+  const { steps } = await client.request('model.plan-undo', { ...target, writes: false }, options);
+  return { ...plan, steps };
+}
 
 /**
  * Builds the intent of an undo. If the leader has not listed the writes, only the leader checks them against the policy.

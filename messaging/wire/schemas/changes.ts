@@ -72,6 +72,8 @@ export const undoObstacleSchema = z.object({
 });
 export type UndoObstacle = z.infer<typeof undoObstacleSchema>;
 
+export const undoStepsMax = 100;
+
 export const undoPlanSchema = z.object({
   /** The change that is undone. */
   change: pastChangeSchema,

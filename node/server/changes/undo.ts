@@ -14,7 +14,12 @@ import { nthRequestId, parseApplyRequestId, revertIdOf, seriesOf } from '../../.
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/wire/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
-import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/wire/schemas/changes.js';
+import {
+  type UndoObstacle,
+  type UndoPlan,
+  type UndoStep,
+  undoStepsMax,
+} from '../../../messaging/wire/schemas/changes.js';
 import { inlinePlanBytesMax } from '../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import {
@@ -57,8 +62,7 @@ import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 type Params = ApiParsedParams<'model.undo'>;
 type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter' | 'record' | 'records'>;
 
-/** Limits on the steps and obstacles listed in a plan, to keep the answer small. */
-const stepsShownMax = 100;
+/** Limit on the obstacles listed in a plan, to keep the answer small. */
 const obstaclesMax = 20;
 /** Number of entities to examine before yielding to the event loop. */
 const pieceEntities = 100;
@@ -162,10 +166,10 @@ export async function planUndo(
 }
 
 async function stepsToList(steps: readonly UndoStep[]): Promise<readonly UndoStep[]> {
-  if (steps.length <= stepsShownMax) return steps;
+  if (steps.length <= undoStepsMax) return steps;
   const likenesses: Likeness[] = [];
   for (const step of steps) if (likenesses.push(likenessOfStep(step)) % comparedPerTurn === 0) await nextTurn();
-  return mostUnusual(steps, likenesses, stepsShownMax);
+  return mostUnusual(steps, likenesses, undoStepsMax);
 }
 
 /** All writes of an undo, if they fit into a rollout. With `from`, one page of them. */

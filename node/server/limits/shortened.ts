@@ -14,15 +14,18 @@ export const withoutValues = <T extends Content>(content: T): T => ({ ...content
 const withoutBefore = (change: PastChange): PastChange =>
   change.before ? { ...change, before: undefined, tooLarge: true } : change;
 
-/** The writes go last, because a rollout policy may need them. The counts still cover every step. */
+/**
+ * The values of the change go first, because the steps repeat them. The writes go last, because a rollout policy may need them.
+ * The counts still cover every step.
+ */
 export function shorterUndoPlan(plan: UndoPlan): UndoPlan | null {
   const { change, steps, obstacles, writes } = plan;
-  if (steps.length > 1) return { ...plan, steps: steps.slice(0, steps.length / 2) };
   if (change.trimmed !== true)
     return {
       ...plan,
       change: { ...change, entity: withoutValues(change.entity), before: undefined, trimmed: true },
     };
+  if (steps.length > 1) return { ...plan, steps: steps.slice(0, steps.length / 2) };
   if (obstacles.some(({ later }) => later?.before))
     return {
       ...plan,

@@ -1,4 +1,6 @@
 /** A real cluster whose journal outgrows its limit in bytes. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import test from 'ava';
 import { historyPages } from '../../../messaging/rules/history/read.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
@@ -7,6 +9,7 @@ import { recentIndexes } from '../../../node/model/index.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
 import { quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
 const timeoutMs = 120_000;
@@ -78,4 +81,24 @@ test('the undo of a change that is too large for its plan does not say that its 
   t.is(code, 0);
   t.deepEqual((await api.request('model.get', config)).entity.spec['data'], dataOf('a'));
   await cluster.end();
+});
+
+test('the plan of an undo shows as many steps as fit into a message, whatever the size of its writes', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const { api } = cluster;
+  const type = { kind: 'configType', id: 'any', name: 'any', spec: { schema: { type: 'object' } } };
+  await eventually(() => api.request('model.create', type), { what: 'configs', timeoutMs });
+  const quorate = quorateOn(cluster, { timeoutMs });
+  const file = path.join(temporaryDirectory('undo'), 'fleet.json');
+  const names = ['a', 'b', 'c', 'd'];
+  for (const letter of ['x', 'y']) {
+    const spec = { type: 'any', data: { text: letter.repeat(60_000) } };
+    writeFileSync(file, JSON.stringify(names.map((name) => ({ kind: 'config', name, spec }))));
+    t.like(await quorate('apply', '-f', file, '--yes'), { code: 0 });
+  }
+  const { changes } = await api.request('model.history', { limit: 1 });
+  const { stdout } = await quorate('model', 'undo', changes[0]?.requestId ?? '', '--dry-run', '--json');
+  const steps: readonly { readonly id: string }[] = JSON.parse(stdout).steps;
+  t.deepEqual(steps.map(({ id }) => id).sort(), names);
 });

@@ -5,6 +5,7 @@ import { planChanged } from '../../../../messaging/rules/operations/confirmed-pl
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { Beginning } from '../../../../messaging/wire/schemas/operations.js';
 import { checkUndo, type Planning } from '../../../change/write/dialogs.js';
+import { readUndoPlan } from '../../../change/write/undo-intent.js';
 import { inspectRouter } from '../../../client/read-routers.js';
 import { allRunningConfigs } from '../../../client/read-running.js';
 import { rootsOfEntities } from '../../../contents/copies.js';
@@ -70,7 +71,7 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
     };
   if (request.verb === 'routers.inspect') return inspectRouter(client, request.params.router, planning.signal);
   if (request.verb === 'model.plan-undo') {
-    const plan = await client.request(request.verb, { ...request.params, writes: true }, options);
+    const plan = await readUndoPlan(client, request.params, options);
     await loadUndoFiles(client, plan);
     return checkUndo(planning, request.params, plan);
   }
