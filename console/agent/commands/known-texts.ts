@@ -25,6 +25,8 @@ export interface Sources {
 
 const barePaths = /[\w@+.*-]{0,255}[/.][\w@+./*-]{1,4096}/g;
 const quotedPaths = /(?<=["'])[^"'\n/]{0,255}\/[^"'\n]{1,4096}(?=["'])/g;
+/** The file that an interpreter runs. With other options, such as `sh -n`, it may be a config that is only being checked. */
+const interpretedPaths = /(?<![\w.-])(?:(?:ba|da|k|z)?sh|python[\d.]*|perl|ruby|node)(?: +-[eu]+)* +["']?([\w@+./-]+)/g;
 const namedFilesMax = 200;
 const foldersMax = 16;
 const fileBytesMax = 4 * 1024 * 1024;
@@ -85,12 +87,19 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
     const paths = folders.filter((folder) => mayLeadToFile(folder, name)).map((folder) => resolve(folder, name));
     return paths.length === 0 ? paths : [...new Set(paths)].flatMap(matching);
   };
+  // A path may be relative to a folder that the same text names, as after `cd`.
+  const foldersFor = (names: readonly string[]) => [directory, '.', ...names.filter(isFolder).slice(0, foldersMax)];
+  // Only the rule's commands count, so that the writer of a config cannot pass a private file off as a script.
+  const interpreted = new Set(
+    commands.flatMap((command) =>
+      [...command.matchAll(interpretedPaths)].flatMap(([, name = '']) => pathsOf(name, foldersFor(namesIn(command)))),
+    ),
+  );
   const follow = (text: string): void => {
     if (followed.has(text)) return;
     followed.add(text);
-    const names = new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name));
-    // A path may be relative to a folder that the same text names, as after `cd`.
-    const folders = [directory, '.', ...[...names].filter(isFolder).slice(0, foldersMax)];
+    const names = namesIn(text);
+    const folders = foldersFor(names);
     for (const name of names)
       for (const path of pathsOf(name, folders)) {
         if (named.size >= namedFilesMax) return;
@@ -101,7 +110,7 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
   const add = (path: string, mode: number, text: string): void => {
     const isPrivate = isPrivateFile(path, mode, closed);
     // Even a private script counts as public, because its messages and the programs that it runs appear in its output.
-    const isScript = (mode & 0o100) !== 0 && text.startsWith('#!');
+    const isScript = interpreted.has(path) || ((mode & 0o100) !== 0 && text.startsWith('#!'));
     if (isPrivate) hidden.push(text);
     if ((isScript || !isPrivate) && !written.has(path)) open.push(withoutPasswords(text));
     else open.push(...(text.match(pemLabels) ?? []));
@@ -121,6 +130,10 @@ export function knownTexts(said: string, sources: Sources): KnownTexts {
 /** Some programs, such as nginx, quote names in lower case. Equal texts count once, because each is searched for every word. */
 const inBothCases = (texts: readonly string[]): string =>
   [...new Set(texts.flatMap((text) => [text, text.toLowerCase()]))].join('\n');
+
+const namesIn = (text: string): readonly string[] => [
+  ...new Set([...text.matchAll(barePaths), ...text.matchAll(quotedPaths)].map(([name]) => name)),
+];
 
 const isFolder = (name: string): boolean => /^\/\w/.test(name) && tryOr(() => statSync(name).isDirectory(), false);
 

@@ -67,6 +67,34 @@ test('the messages of a private script and the label of a key stay, and the pass
   t.is(withoutPrivateText(said('abcd', 'hunter2'), known), said('[hidden]', '[hidden]'));
 });
 
+for (const [command, isScript] of [
+  ['sh DIR/test.sh "$QUORATE_FILE"', true],
+  ['cd DIR && /bin/bash -eu test.sh', true],
+  ['true; python3.13 "DIR/test.sh"', true],
+  ['sh -n DIR/test.sh', false],
+  ['. DIR/test.sh', false],
+  ['push DIR/test.sh', false],
+  ['./run.sh DIR/test.sh', false],
+] as const)
+  test(`a private file ${isScript ? 'is' : 'is not'} a script in \`${command}\``, (t) => {
+    const directory = temporaryDirectory('site');
+    const path = join(directory, 'test.sh');
+    writeFileSync(path, 'curl -u a:hunter2 x || echo wrong revision', { mode: 0o600 });
+    // Neither the output nor a config can make a file a script.
+    const claim = `sh ${path}`;
+    const rendered = { '/main.conf': { sha256: '', bytes: Buffer.from(claim), mode: 0o644, uid: -1, gid: -1 } };
+    const commands = [command.replace('DIR', directory)];
+    const known = knownTexts(claim, {
+      data: { claim },
+      rendered,
+      paths: [],
+      commands,
+      directory: '/',
+      ownFolder: '/none',
+    });
+    t.is(withoutPrivateText('wrong hunter2', known), `${isScript ? 'wrong' : '[hidden]'} [hidden]`);
+  });
+
 test('a secret stays hidden if `render` has copied it into a readable file', (t) => {
   const directory = temporaryDirectory('site');
   writeFileSync(join(directory, 'phrase'), 'swordfish', { mode: 0o600 });
