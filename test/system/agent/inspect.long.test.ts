@@ -4,6 +4,7 @@ import ava from 'ava';
 import { inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { hasKeygen } from '../../support/signers.js';
+import { eventually } from '../../support/wait.js';
 import { startSite } from './support/inspected-site.js';
 import { outputText, ruleOf } from './support/ruled-sites.js';
 
@@ -206,18 +207,27 @@ test('a retry counts all edits, and no undo is advised for a change that the sit
 test('a retry that repairs an edit also waits for the reload of an unhealthy program', async (t) => {
   const reload = 'test ! -e down || { until test -e go; do sleep 0.05; done; rm down; }';
   const site = await startSite(t, { app: { reload, health: 'test ! -e down' } });
-  writeFileSync(site.at('shop', 'down'), '');
-  writeFileSync(site.etc('web.d/a.conf'), 'by hand\n');
   const reportOfShop = async () => (await site.viewOf('shop'))?.applied;
-  await site.until('the report', async () => {
-    const applied = await reportOfShop();
-    return applied?.drift && applied.health?.healthy === false;
-  });
-  const waited = outputText(await site.quorate('routers', 'retry', 'shop', '--wait-timeout', '3s'));
-  t.is((await reportOfShop())?.drift, undefined);
-  t.regex(waited, /no reload was reported within 3 ?s/);
-  writeFileSync(site.at('shop', 'go'), '');
-  await site.until('the recovery', async () => (await reportOfShop())?.health?.healthy);
+  const attempt = async () => {
+    rmSync(site.at('shop', 'go'), { force: true });
+    writeFileSync(site.at('shop', 'down'), '');
+    writeFileSync(site.etc('web.d/a.conf'), 'by hand\n');
+    await site.until('the report', async () => {
+      const applied = await reportOfShop();
+      return applied?.drift && applied.health?.healthy === false;
+    });
+    const waited = outputText(await site.quorate('routers', 'retry', 'shop', '--wait-timeout', '3s'));
+    const isRepaired = (await reportOfShop())?.drift === undefined;
+    writeFileSync(site.at('shop', 'go'), '');
+    await site.until('the recovery', async () => {
+      const applied = await reportOfShop();
+      return applied?.health?.healthy && applied.drift === undefined;
+    });
+    return isRepaired && waited;
+  };
+  // The programs take turns, so the reload may also come first.
+  const waited = await eventually(attempt, { what: 'a repair before the reload', timeoutMs: 120_000 });
+  t.regex(String(waited), /no reload was reported within 3 ?s/);
 });
 
 test('a program that rejects the disabling of its router is not called down', async (t) => {
