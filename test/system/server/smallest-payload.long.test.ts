@@ -114,7 +114,7 @@ test('with the default limit, lists of past changes hold as much as a leaf node 
       { kind: 'config', id, patch: { spec: spec('y') } },
       id === 'a' ? { requestId: 'four-configs' } : { requestId: `four-configs-${id}`, partOf: 'four-configs' },
     );
-  t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 2);
+  t.is((await api.request('model.plan-undo', { change: 'four-configs' })).steps.length, 4);
   for (const letter of 'pqrs')
     await api.request('model.update', { kind: 'config', id: 'a', patch: { spec: spec(letter) } });
   t.is((await api.request('model.history', { kind: 'config', ref: 'a' })).changes.length, 4);
