@@ -4,7 +4,6 @@ import ava from 'ava';
 import { inspectionTimes } from '../../../messaging/wire/schemas/inspection.js';
 import { subjectsOf } from '../../../messaging/wire/subjects.js';
 import { hasKeygen } from '../../support/signers.js';
-import { eventually } from '../../support/wait.js';
 import { startSite } from './support/inspected-site.js';
 import { outputText, ruleOf } from './support/ruled-sites.js';
 
@@ -226,7 +225,7 @@ test('a retry that repairs an edit also waits for the reload of an unhealthy pro
     return isRepaired && waited;
   };
   // The programs take turns, so the reload may also come first.
-  const waited = await eventually(attempt, { what: 'a repair before the reload', timeoutMs: 120_000 });
+  const waited = await site.until('a repair before the reload', attempt);
   t.regex(String(waited), /no reload was reported within 3 ?s/);
 });
 
