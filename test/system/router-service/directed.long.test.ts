@@ -77,6 +77,8 @@ async function fleetOf(t: ExecutionContext, count: number, options?: FakeCluster
     await eventually(areReported, { what: 'the leader to know that' });
     for (const { wire, changes } of sites) wire.received.length = changes.length = 0;
   };
+  // A leader that begins to send reminds every router once. Let that pass before a test counts messages.
+  cluster.controller(cluster.leader ?? '').service?.refresh();
   await settle();
   const [first, second] = sites as [Site, Site];
   return { cluster, sites, first, second, write, agree, settle, views };
@@ -241,8 +243,6 @@ test('no request for a part is answered with anything outside that part', async 
 
 test('a router that greets without a large change gets it only once', async (t) => {
   const { cluster, first, write, agree } = await fleetOf(t, 1);
-  // A leader that begins to send reminds every router once, of a change of any size.
-  cluster.controller(cluster.leader ?? '').service?.refresh();
   first.wire.loses = () => true;
   write('router0', 'x'.repeat(10_000));
   await eventually(() => first.wire.received.length > 0, { what: 'the lost message' });
