@@ -81,7 +81,8 @@ export class Meter {
     let output = '';
     await this.#measure('command', job, async () => {
       const finished = await quorateWith(flags, { call: runQuorate, cwd, env, timeoutMs })(line);
-      if (finished.code !== code) throw new Error(`${line} exited with ${finished.code}: ${finished.stderr}`);
+      if (finished.code !== code)
+        throw new Error(`${line} exited with ${finished.code}:\n${finished.stdout}${finished.stderr}`);
       output = finished.stdout;
       const all: NodeJS.ResourceUsage[] = readFileSync(usage, 'utf8')
         .trim()
