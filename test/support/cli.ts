@@ -78,10 +78,10 @@ export const quorateWith =
 export const quorateOn = (cluster: Target, options?: WrapperOptions) =>
   quorateWith(['--nats', cluster.natsUrl, '--cluster', cluster.name], options);
 
-/** Returns the standard output of a command. @throws Error if the command fails. */
-export async function outputOf(running: Promise<FinishedProcess>): Promise<string> {
+/** Returns the standard output of a command. @throws Error if the command exits with another code. */
+export async function outputOf(running: Promise<FinishedProcess>, expectedCode = 0): Promise<string> {
   const { code, stdout, stderr } = await running;
-  if (code !== 0) throw new Error(`the command ended with ${code}:\n${stdout}${stderr}`);
+  if (code !== expectedCode) throw new Error(`the command ended with ${code}:\n${stdout}${stderr}`);
   return stdout;
 }
 

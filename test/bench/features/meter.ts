@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { quorateWith } from '../../support/cli.js';
+import { outputOf, quorateWith } from '../../support/cli.js';
 import { runQuorate } from '../../support/process.js';
 import { costOf, cpuMsWithChildren, peakMbOf } from '../costs.js';
 import { timeoutMs } from '../folders/scene.js';
@@ -80,10 +80,7 @@ export class Meter {
     writeFileSync(usage, '');
     let output = '';
     await this.#measure('command', job, async () => {
-      const finished = await quorateWith(flags, { call: runQuorate, cwd, env, timeoutMs })(line);
-      if (finished.code !== code)
-        throw new Error(`${line} exited with ${finished.code}:\n${finished.stdout}${finished.stderr}`);
-      output = finished.stdout;
+      output = await outputOf(quorateWith(flags, { call: runQuorate, cwd, env, timeoutMs })(line), code);
       const all: NodeJS.ResourceUsage[] = readFileSync(usage, 'utf8')
         .trim()
         .split('\n')
