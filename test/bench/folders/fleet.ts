@@ -8,6 +8,8 @@ import { fleetRouterId } from '../../support/fleet.js';
 import { configLine, routerLine, type Scene, textOf, timeoutMs, typeLine } from './scene.js';
 
 const stages = '--stages 1,25%,100% --bake 1s';
+/** Simulated routers share processes, and miss their heartbeats if too many of them unpack a whole folder at once. */
+const smallStages = '--stages 1,10%,20%,30%,40%,50%,60%,70%,80%,90%,100% --bake 1s';
 const idsOf = (routers: number): readonly string[] => Array.from({ length: routers }, (_, at) => fleetRouterId(at));
 
 /** One changed line in a shared folder, beside the same change in a config of one line. */
@@ -18,7 +20,7 @@ export async function measureSharedFolder(scene: Scene, files: number, routers: 
       'fleet/all.yaml',
       [typeLine, configLine('web', value), ...idsOf(routers).map((id) => routerLine(id, 'web'))].join('\n'),
     );
-  const apply = () => quorate(`apply -f fleet ${stages}`);
+  const apply = (flags = stages) => quorate(`apply -f fleet ${flags}`);
   // The search for the longest turn keeps the leader busy, so it has runs of its own.
   const measure = async (what: string): Promise<void> => {
     const [before, atMs] = [await scene.routerBytes(), performance.now()];
@@ -34,7 +36,7 @@ export async function measureSharedFolder(scene: Scene, files: number, routers: 
   await measure('a config of one line');
   for (let file = 0; file < files; file += 1) write(`fleet/conf.d/${file}.conf`, textOf(file));
   describe('!folder conf.d');
-  console.log(`a new folder of ${files} files: ${await timed(apply)}`);
+  console.log(`a new folder of ${files} files: ${await timed(() => apply(smallStages))}`);
   write('fleet/conf.d/7.conf', textOf(7).replace('allow', 'deny'));
   await measure(`one line among ${files} files`);
   await fleet.end();
