@@ -99,8 +99,11 @@ export interface FleetOptions {
 export interface Fleet {
   readonly routers: number;
   readonly scope: 'whole' | 'own';
-  /** Starts all routers in groups. Resolves when all are live. */
-  start(timeoutMs: number): Promise<void>;
+  /**
+   * Starts all routers in groups. Resolves when all are live.
+   * @param afterGroup gets the number of routers that have connected so far; the next group waits for it
+   */
+  start(timeoutMs: number, afterGroup?: (started: number) => Promise<unknown>): Promise<void>;
   report(): Promise<FleetReport>;
   /** Has the effect of the option `reports` on the running routers. */
   startReports(): Promise<void>;
@@ -166,12 +169,13 @@ class ForkedFleet implements Fleet {
     this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options));
   }
 
-  async start(timeoutMs: number): Promise<void> {
+  async start(timeoutMs: number, afterGroup?: (started: number) => Promise<unknown>): Promise<void> {
     const ids = Array.from({ length: this.routers }, (_, index) => fleetRouterId(index, this.#prefix));
     for (let from = 0; from < ids.length; from += startedAtOnce) {
       const some = ids.slice(from, from + startedAtOnce);
       await this.#child(from / startedAtOnce).ask({ order: 'start', settings: this.#settings, ids: some });
       await this.#until((report) => report.connected === from + some.length, 'the routers to connect', timeoutMs);
+      await afterGroup?.(from + some.length);
     }
     await this.#until((report) => report.live === this.routers, 'all routers to be live', timeoutMs);
   }

@@ -1,6 +1,7 @@
 /** A cluster of three controllers, and a working directory with a fleet's files. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { allRouters } from '../../../console/client/read-routers.js';
 import { outputOf, quorateOn } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { createFleet } from '../../support/fleet.js';
@@ -30,6 +31,9 @@ export async function startScene(env: Readonly<Record<string, string>> = {}) {
   const cluster = await startCluster({ timing: 'shipped', natsConfig: 'http: "127.0.0.1:-1"', env });
   const status = () => cluster.api.request('status.get', {}, { node: 'leader' });
   await eventually(async () => (await status()).gates.includes('contents'), { what: 'the gate `contents`' });
+  const countCurrent = async (): Promise<number> =>
+    (await allRouters(cluster.api, { verdicts: true })).filter(({ online, notCurrent }) => online && !notCurrent)
+      .length;
   const write = (name: string, text: string | Uint8Array): void => {
     mkdirSync(path.dirname(path.join(cwd, name)), { recursive: true });
     writeFileSync(path.join(cwd, name), text);
@@ -62,7 +66,14 @@ export async function startScene(env: Readonly<Record<string, string>> = {}) {
     async startRouters(routers: number, configType: string | readonly string[] = 'web.v1') {
       const options = { routers, processes: 2, scope: 'own', configType, hasLowPriority: true } as const;
       const fleet = createFleet({ cluster: cluster.name, servers: [cluster.natsUrl], ...options });
-      await fleet.start(timeoutMs);
+      // Each router tests a config over a new connection. If all do so at once in two processes, some time out.
+      await fleet.start(timeoutMs, (started) =>
+        eventually(async () => (await countCurrent()) >= started, {
+          what: `${started} routers to run their configs`,
+          timeoutMs,
+          intervalMs: 1_000,
+        }),
+      );
       return fleet;
     },
     /** Describes how long the work takes, and what it does to the leader. */
