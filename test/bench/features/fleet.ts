@@ -3,18 +3,10 @@ import path from 'node:path';
 import { seededRandom } from '../../support/random.js';
 import { profilingEnv } from '../costs.js';
 import { startScene } from '../folders/scene.js';
-import {
-  browseConsole,
-  driveAgent,
-  operateByCommands,
-  readByCommands,
-  recoverByCommands,
-  requestByClient,
-  setUp,
-  writeByCommands,
-} from './jobs.js';
+import { browseConsole, driveAgent, readByCommands, requestByClient, setUp, writeByCommands } from './jobs.js';
 import { manageKeys } from './keys.js';
 import { Meter, type MeterOptions } from './meter.js';
+import { operateByCommands, operateByConsole, recoverByCommands, recoverByConsole } from './workflows.js';
 
 interface FleetOptions extends Pick<MeterOptions, 'profiles' | 'record'> {
   readonly sites: number;
@@ -42,7 +34,9 @@ export async function measureFleet({ sites, seed, profiles, record }: FleetOptio
   await readByCommands(bench);
   await browseConsole(bench);
   await operateByCommands(bench);
+  await operateByConsole(bench);
   await recoverByCommands(bench);
+  await recoverByConsole(bench);
   await Promise.all([agent.stop(), fleet.end()]);
   await cluster.end();
   await manageKeys(meter, sites);

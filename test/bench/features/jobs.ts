@@ -77,32 +77,6 @@ export async function readByCommands({ meter }: Bench): Promise<void> {
     await meter.command(line);
 }
 
-export async function operateByCommands({ meter, cluster }: Bench): Promise<void> {
-  await meter.command('snapshot save all.snapshot');
-  await meter.with({ flags: [] }).command('snapshot verify all.snapshot');
-  await meter.command('import all.json --yes', { job: 'import, no change' });
-  await cluster.startBlank('n4');
-  await meter.command('members join n4 --yes', { job: 'members join' });
-  await meter.command('members remove n4 --yes --i-understand n4', { job: 'members remove' });
-  await meter.command(`restore all.snapshot --yes --i-understand ${cluster.name}`, { job: 'restore' });
-}
-
-/** Leaves one controller, which is stopped. */
-export async function recoverByCommands({ meter: given, cluster }: Bench): Promise<void> {
-  await cluster.settles();
-  const survivor = await cluster.leader();
-  const { process: running, dataDirectory } = cluster.node(survivor);
-  const meter = given.with({ leaderPid: () => running?.pid });
-  await Promise.all((await cluster.followers()).map((id) => cluster.kill(id)));
-  await cluster.waitUntil((all) => all.get(survivor)?.raft?.role !== 'leader', 'the loss of the quorum');
-  const confirmed = `--yes --i-understand ${survivor}`;
-  await meter.command(`recover ${survivor} ${confirmed}`, { job: 'recover' });
-  await meter.command(`migrate --rollback ${confirmed}`, { job: 'migrate --rollback' });
-  await meter.command(`migrate ${confirmed}`, { job: 'migrate' });
-  await cluster.stop(survivor);
-  await meter.with({ flags: [] }).command(`doctor --data-dir ${dataDirectory}`, { job: 'doctor' });
-}
-
 export async function browseConsole(bench: Bench): Promise<void> {
   const { meter, cluster } = bench;
   const terminal = await openPseudoTerminal({ columns: 120, rows: 40 });
