@@ -1,24 +1,26 @@
-/** Runs every job on one fleet. */
+/** Runs the jobs that need connected routers, on one fleet. */
 import path from 'node:path';
 import { seededRandom } from '../../support/random.js';
 import { profilingEnv } from '../costs.js';
 import { startScene } from '../folders/scene.js';
-import { browseConsole, driveAgent, readByCommands, requestByClient, setUp, writeByCommands } from './jobs.js';
-import { manageKeys } from './keys.js';
-import { Meter, type MeterOptions } from './meter.js';
+import {
+  browseConsole,
+  driveAgent,
+  editByCommands,
+  readByCommands,
+  requestByClient,
+  setUp,
+  writeByCommands,
+} from './jobs.js';
+import { Meter, type Run } from './meter.js';
 import { operateByCommands, operateByConsole, recoverByCommands, recoverByConsole } from './workflows.js';
 
-interface FleetOptions extends Pick<MeterOptions, 'profiles' | 'record'> {
-  readonly sites: number;
-  readonly seed: number;
-}
-
-export async function measureFleet({ sites, seed, profiles, record }: FleetOptions): Promise<void> {
-  const scene = await startScene(profilingEnv(profiles));
+export async function measureFleet({ sites, seed, ...options }: Run): Promise<void> {
+  const scene = await startScene(profilingEnv(options.profiles));
   const { cluster, cwd } = scene;
   const flags = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const leaderPid = async () => cluster.node(await cluster.leader()).process?.pid;
-  const meter = new Meter({ cwd, flags, leaderPid, profiles, record });
+  const meter = new Meter({ ...options, cwd, flags, leaderPid });
   const empty = { ...scene, meter, random: seededRandom(seed), sites };
   await setUp(empty);
   const fleet = await scene.startRouters(sites, ['site.v1', 'shared.v1']);
@@ -33,11 +35,11 @@ export async function measureFleet({ sites, seed, profiles, record }: FleetOptio
   await requestByClient(bench);
   await readByCommands(bench);
   await browseConsole(bench);
+  await editByCommands(bench);
   await operateByCommands(bench);
   await operateByConsole(bench);
   await recoverByCommands(bench);
   await recoverByConsole(bench);
   await Promise.all([agent.stop(), fleet.end()]);
   await cluster.end();
-  await manageKeys(meter, sites);
 }

@@ -34,22 +34,28 @@ async function newestChange({ cluster }: Bench): Promise<string> {
 export async function writeByCommands(bench: Bench): Promise<void> {
   const { meter, random, sites, write } = bench;
   const apply = `apply -f fleet --applyset fleet --prune ${staged}`;
-  await meter.command(apply, { job: 'apply, no change' });
+  await meter.repeated([apply], { job: 'apply, no change' });
   write('fleet/shared.conf', drawnText(random, 40));
-  await meter.command('diff -f fleet', { job: 'diff, a shared config', code: 1 });
+  await meter.repeated(['diff -f fleet'], { job: 'diff, a shared config', code: 1 });
   await meter.command(apply, { job: 'apply, a shared config' });
-  await meter.command('diff -f fleet --routers');
+  await meter.repeated(['diff -f fleet --routers']);
   write('fleet/sites.yaml', drawnFleet(random, sites)['sites.yaml'] ?? '');
-  await meter.command(`${apply} --dry-run`, { job: 'apply --dry-run, every site' });
+  await meter.repeated([`${apply} --dry-run`], { job: 'apply --dry-run, every site' });
   await meter.command(apply, { job: 'apply, every site' });
   await meter.command(`model undo ${await newestChange(bench)} ${staged}`, { job: 'model undo, every site' });
   write('fleet/shared.conf', drawnText(random, 40));
   await meter.command(`apply -f fleet/shared.yaml ${staged} --until-stage 1`, { job: 'apply --until-stage 1' });
   await meter.command('rollout resume --until-stage 2', { job: 'rollout resume' });
   await meter.command('rollout abort --yes', { job: 'rollout abort' });
-  await meter.command(`model update config ${site} --set data.text=deny --wait`, { job: 'model update, one site' });
-  await meter.command('model create service --name one');
-  await meter.command('model delete service one --yes');
+}
+
+/** The repetitions add to the history, so these jobs come after those that read it. */
+export async function editByCommands({ meter }: Bench): Promise<void> {
+  const updates = ['deny', 'allow'].map((text) => `model update config ${site} --set data.text=${text} --wait`);
+  await meter.repeated(updates, { job: 'model update, one site, twice' });
+  await meter.repeated(['model create service --name one', 'model delete service one --yes'], {
+    job: 'model create and model delete',
+  });
 }
 
 export async function readByCommands({ meter }: Bench): Promise<void> {
@@ -72,9 +78,9 @@ export async function readByCommands({ meter }: Bench): Promise<void> {
     'export --file all.json',
     'export --file all.yaml',
     'verify',
-    'support-bundle',
   ])
-    await meter.command(line);
+    await meter.repeated([line]);
+  await meter.command('support-bundle');
 }
 
 export async function browseConsole(bench: Bench): Promise<void> {
@@ -113,14 +119,14 @@ export async function requestByClient({ meter, cluster: { api }, sites, random }
     };
     await Promise.all(Array.from({ length: 64 }, worker));
   };
-  const measure = (job: string, work: () => Promise<unknown>) => meter.running('client', job, process.pid, work);
-  await measure('model.get, every site', () => forEachSite((id) => api.request('model.get', { kind: 'config', id })));
-  await measure('model.update, every site', () =>
+  const read = (job: string, work: () => Promise<unknown>) => meter.runningRepeatedly('client', job, process.pid, work);
+  await read('model.get, every site', () => forEachSite((id) => api.request('model.get', { kind: 'config', id })));
+  await meter.running('client', 'model.update, every site', process.pid, () =>
     forEachSite((id) =>
       api.request('model.update', { kind: 'config', id, patch: { spec: { data: { text: drawnText(random, 40) } } } }),
     ),
   );
-  await measure('routers.list, every site', () => allRouters(api));
+  await read('routers.list, every site', () => allRouters(api));
 }
 
 export async function driveAgent(

@@ -1,23 +1,30 @@
 /** `npm run bench features`: each feature through each of its interfaces, on a fleet and on one of ten times its size. */
 import { randomInt } from 'node:crypto';
-import { readOptions } from '../../support/options.js';
+import { readOptions, refuse } from '../../support/options.js';
 import { measureFleet } from './fleet.js';
+import { measureKeys } from './keys.js';
 import type { Measured } from './meter.js';
 
-const given = readOptions(
-  {
-    command: 'npm run bench features',
-    purpose: 'The CPU time and the peak memory of each feature, and how they grow with the fleet.',
-    examples: [['--sites 20', 'a quick look']],
-  },
-  {
-    sites: { type: 'string', number: 'whole', default: '100', describe: 'of the small fleet' },
-    seed: { type: 'string', number: 'whole', describe: 'of the files; by default a new one' },
-    profile: { type: 'string', describe: "a folder for CPU profiles of the large fleet's commands and controllers" },
-  },
-);
+const usage = {
+  command: 'npm run bench features',
+  purpose: 'The CPU time and the peak memory of each feature, and how they grow with the fleet.',
+  examples: [['--sites 20 --only fleet', 'a quick look']],
+} as const;
+const given = readOptions(usage, {
+  sites: { type: 'string', number: 'whole', default: '100', describe: 'of the small fleet' },
+  seed: { type: 'string', number: 'whole', describe: 'of the files; by default a new one' },
+  only: { type: 'string', default: 'fleet,keys', describe: 'parts to run' },
+  profile: { type: 'string', describe: "a folder for CPU profiles of the large fleet's commands and controllers" },
+});
 const seed = Number(given.seed ?? randomInt(2 ** 31));
 const factor = 10;
+/** One interval of the routers' heartbeats, so that each repeated job includes the same routine work. */
+const repeatMs = 5_000;
+const parts = new Map([
+  ['fleet', measureFleet],
+  ['keys', measureKeys],
+]);
+const chosen = given.only.split(',').map((name) => parts.get(name) ?? refuse(usage, `there is no part "${name}"`));
 
 async function measure(sites: number, profiles?: string): Promise<readonly Measured[]> {
   const all: Measured[] = [];
@@ -25,7 +32,7 @@ async function measure(sites: number, profiles?: string): Promise<readonly Measu
     all.push(one);
     console.error(`${sites} sites, ${one.through}, ${one.job}: ${Math.round(one.tookMs)} ms`);
   };
-  await measureFleet({ sites, seed, profiles, record });
+  for (const measurePart of chosen) await measurePart({ sites, seed, repeatMs, profiles, record });
   return all;
 }
 
@@ -39,11 +46,12 @@ row(['through', 'job', 'CPU, ms', 'growth', 'peak, MB', "leader's CPU, ms", 'gro
 row(['---', '---', ...Array(6).fill('---:')]);
 for (const [at, one] of small.entries()) {
   const other = large[at] ?? one;
+  const shown = (figure: number): string => figure.toFixed(figure < 10 ? 1 : 0);
   const both = (key: 'cpuMs' | 'peakMb' | 'leaderCpuMs' | 'tookMs') =>
-    Number.isNaN(one[key]) ? '' : `${Math.round(one[key])} → ${Math.round(other[key])}`;
+    Number.isNaN(one[key] + other[key]) ? '' : `${shown(one[key])} → ${shown(other[key])}`;
   // The kernel counts in steps of 10 ms.
   const growth = (key: 'cpuMs' | 'leaderCpuMs') =>
-    Number.isNaN(one[key]) ? '' : (other[key] / Math.max(10, one[key])).toFixed(1);
+    Number.isNaN(one[key] + other[key]) ? '' : (other[key] / Math.max(10 / one.runs, one[key])).toFixed(1);
   row([
     one.through,
     one.job,

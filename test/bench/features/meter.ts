@@ -2,6 +2,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import type { Machine } from '../../project/hosts/machines.js';
 import { outputOf, quorateWith } from '../../support/cli.js';
 import { runQuorate } from '../../support/process.js';
 import { costOf, cpuMsWithChildren, peakMbOf } from '../costs.js';
@@ -12,18 +14,33 @@ export type Interface = 'command' | 'console' | 'client' | 'agent' | 'none';
 /** Long enough for two heartbeats of each router. */
 const idleMs = 10_000;
 
-interface Own {
+interface Usage {
   readonly cpuMs: number;
   readonly peakMb: number;
+  /** The number of runs of which the leader's time is the mean. */
+  readonly runs: number;
 }
 
-export interface Measured extends Own {
-  readonly through: Interface;
-  readonly job: string;
+const noUsage: Usage = { cpuMs: Number.NaN, peakMb: Number.NaN, runs: 1 };
+
+interface Figures extends Usage {
   readonly tookMs: number;
-  /** Without the leader's routine work, once that has been measured. */
+  /** Without the leader's routine work, once that has been measured. NaN if the job has restarted the leader. */
   readonly leaderCpuMs: number;
 }
+
+export interface Measured extends Figures {
+  readonly through: Interface;
+  readonly job: string;
+}
+
+interface CommandOptions {
+  readonly job?: string;
+  /** The exit code that the command must have. */
+  readonly code?: number;
+}
+
+type Variables = Readonly<Record<string, string>>;
 
 /** Makes a command write its use of resources when it exits. */
 const usageHook = `process.on('exit', () => {
@@ -36,6 +53,10 @@ export interface MeterOptions {
   readonly cwd: string;
   /** The flags that every command gets. */
   readonly flags: readonly string[];
+  /** The test machine on which the commands run, with its own context in place of `cwd` and `flags`. */
+  readonly machine?: Machine;
+  /** For how long a short job is repeated. */
+  readonly repeatMs: number;
   readonly leaderPid: () => Promise<number | undefined> | number | undefined;
   /** The share of a core that the leader uses while it has no job. */
   readonly routineShare?: number;
@@ -44,12 +65,17 @@ export interface MeterOptions {
   readonly record: (measured: Measured) => void;
 }
 
+/** One run of a part of the benchmark. */
+export interface Run extends Pick<MeterOptions, 'repeatMs' | 'profiles' | 'record'> {
+  readonly sites: number;
+  readonly seed: number;
+}
+
 export class Meter {
   readonly #options: MeterOptions;
 
   constructor(options: MeterOptions) {
     this.#options = options;
-    writeFileSync(path.join(options.cwd, 'usage.cjs'), usageHook);
   }
 
   with(changes: Partial<MeterOptions>): Meter {
@@ -58,61 +84,117 @@ export class Meter {
 
   /** Measures the work of an idle leader, and returns a meter that subtracts it. */
   async withoutRoutine(): Promise<Meter> {
-    const idle = async (): Promise<Own> => sleep(idleMs, { cpuMs: Number.NaN, peakMb: Number.NaN });
-    const { leaderCpuMs, tookMs } = await this.#measure('none', `${idleMs / 1_000} s of routine work`, idle);
-    return this.with({ routineShare: leaderCpuMs / tookMs });
+    const idle = await this.#measure(() => sleep(idleMs, noUsage));
+    this.#record('none', `${idleMs / 1_000} s of routine work`, idle);
+    return this.with({ routineShare: idle.leaderCpuMs / idle.tookMs });
+  }
+
+  /** Returns the command's output. */
+  async command(line: string, { job = line, code = 0 }: CommandOptions = {}): Promise<string> {
+    let output = '';
+    const measured = await this.#measure(() =>
+      this.#usageOf(job, async (env) => {
+        output = await this.#run(line, env, code);
+      }),
+    );
+    this.#record('command', job, measured);
+    return output;
   }
 
   /**
-   * Returns the command's output.
-   * @param code the exit code that the command must have
+   * For commands that together leave the cluster as it was. One run costs the leader less than the variation of its
+   * routine work, so its time is the mean of further runs. These run in this process, which saves their start.
    */
-  async command(line: string, { job = line, code = 0 } = {}): Promise<string> {
-    const { cwd, flags, profiles } = this.#options;
-    const usage = path.join(cwd, 'usage.jsonl');
-    const profile = profiles && `--cpu-prof --cpu-prof-dir=${path.join(profiles, job.replaceAll(/\W+/g, '-'))}`;
-    const env = {
-      // `deploy plan` adds a context, which must not end up among the user's own.
-      XDG_CONFIG_HOME: path.join(cwd, 'config'),
-      BENCH_USAGE: usage,
-      NODE_OPTIONS: `--require ${path.join(cwd, 'usage.cjs')} ${profile ?? ''}`,
-    };
-    writeFileSync(usage, '');
-    let output = '';
-    await this.#measure('command', job, async () => {
-      output = await outputOf(quorateWith(flags, { call: runQuorate, cwd, env, timeoutMs })(line), code);
-      const all: NodeJS.ResourceUsage[] = readFileSync(usage, 'utf8')
-        .trim()
-        .split('\n')
-        .map((each) => JSON.parse(each));
-      return {
-        cpuMs: all.reduce((sum, each) => sum + (each.userCPUTime + each.systemCPUTime) / 1_000, 0),
-        peakMb: Math.max(...all.map(({ maxRSS }) => maxRSS / 1_024)),
-      };
-    });
-    return output;
+  async repeated(lines: readonly string[], { job = lines.join(), code = 0 }: CommandOptions = {}): Promise<void> {
+    const { cwd, flags } = this.#options;
+    const once = await this.#measure(() =>
+      this.#usageOf(job, async (env) => {
+        for (const line of lines) await this.#run(line, env, code);
+      }),
+    );
+    const { leaderCpuMs, runs } = await this.#measure(() =>
+      this.#repeat(async () => {
+        for (const line of lines) await outputOf(quorateWith(flags, { cwd, timeoutMs })(line), code);
+      }),
+    );
+    this.#record('command', job, { ...once, leaderCpuMs, runs });
   }
 
   /** For a process that keeps running. */
   async running(through: Interface, job: string, pid: number, work: () => Promise<unknown>): Promise<void> {
-    await this.#measure(through, job, async () => {
-      // This resets the peak of its memory.
-      writeFileSync(`/proc/${pid}/clear_refs`, '5');
-      const cpuMs = () => (through === 'agent' ? cpuMsWithChildren(pid) : costOf(pid).cpuMs);
-      const before = cpuMs();
+    this.#record(through, job, await this.#measure(() => usageWhile(through, pid, work)));
+  }
+
+  /** Like `running`, for short work that changes nothing. The times are the means of many runs. */
+  async runningRepeatedly(through: Interface, job: string, pid: number, work: () => Promise<unknown>): Promise<void> {
+    const measured = await this.#measure(async () => {
+      let runs = 1;
+      const { cpuMs, peakMb } = await usageWhile(through, pid, async () => ({ runs } = await this.#repeat(work)));
+      return { cpuMs: cpuMs / runs, peakMb, runs };
+    });
+    this.#record(through, job, measured);
+  }
+
+  async #repeat(work: () => Promise<unknown>): Promise<Usage> {
+    const endAtMs = performance.now() + this.#options.repeatMs;
+    let runs = 0;
+    do {
       await work();
-      return { cpuMs: cpuMs() - before, peakMb: peakMbOf(pid) };
+      runs += 1;
+    } while (performance.now() < endAtMs);
+    return { ...noUsage, runs };
+  }
+
+  async #run(line: string, env: Variables, code: number): Promise<string> {
+    const { cwd, flags, machine } = this.#options;
+    const assignments = Object.entries(env).map(([name, value]) => `${name}=${shellWord(value)}`);
+    // `deploy plan` adds a context, which must not end up among the user's own.
+    const local = { call: runQuorate, cwd, env: { ...env, XDG_CONFIG_HOME: path.join(cwd, 'config') }, timeoutMs };
+    const running = machine?.run(`${assignments.join(' ')} quorate ${line}`) ?? quorateWith(flags, local)(line);
+    return await outputOf(running, code).catch((cause) => {
+      throw new Error(`\`quorate ${line}\` failed`, { cause });
     });
   }
 
-  async #measure(through: Interface, job: string, work: () => Promise<Own>): Promise<Measured> {
+  /** Sums the usage of the Node processes that `work` starts with the given variables. */
+  async #usageOf(job: string, work: (env: Variables) => Promise<void>): Promise<Usage> {
+    const { cwd, machine, profiles } = this.#options;
+    const [hook, usage] = [path.join(machine ? '/tmp' : cwd, 'usage.cjs'), path.join(machine ? '/tmp' : cwd, 'usage')];
+    const fromHere = (file: string): string => machine?.pathOf(file) ?? file;
+    const profile = profiles && `--cpu-prof --cpu-prof-dir=${path.join(profiles, job.replaceAll(/\W+/g, '-'))}`;
+    writeFileSync(fromHere(hook), usageHook);
+    writeFileSync(fromHere(usage), '');
+    await work({ BENCH_USAGE: usage, NODE_OPTIONS: `--require ${hook} ${profile ?? ''}` });
+    const all: NodeJS.ResourceUsage[] = readFileSync(fromHere(usage), 'utf8')
+      .trim()
+      .split('\n')
+      .map((each) => JSON.parse(each));
+    return {
+      cpuMs: all.reduce((sum, each) => sum + (each.userCPUTime + each.systemCPUTime) / 1_000, 0),
+      peakMb: Math.max(...all.map(({ maxRSS }) => maxRSS / 1_024)),
+      runs: 1,
+    };
+  }
+
+  async #measure(work: () => Promise<Usage>): Promise<Figures> {
     const leader = (await this.#options.leaderPid()) ?? Number.NaN;
     const [beganAtMs, before] = [performance.now(), costOf(leader).cpuMs];
-    const own = await work();
+    const usage = await work();
     const tookMs = performance.now() - beganAtMs;
     const leaderCpuMs = Math.max(0, costOf(leader).cpuMs - before - tookMs * (this.#options.routineShare ?? 0));
-    const measured = { through, job, ...own, tookMs, leaderCpuMs };
-    this.#options.record(measured);
-    return measured;
+    return { ...usage, tookMs: tookMs / usage.runs, leaderCpuMs: leaderCpuMs / usage.runs };
   }
+
+  #record(through: Interface, job: string, figures: Figures): void {
+    this.#options.record({ through, job, ...figures });
+  }
+}
+
+async function usageWhile(through: Interface, pid: number, work: () => Promise<unknown>): Promise<Usage> {
+  // This resets the peak of its memory.
+  writeFileSync(`/proc/${pid}/clear_refs`, '5');
+  const cpuMs = () => (through === 'agent' ? cpuMsWithChildren(pid) : costOf(pid).cpuMs);
+  const before = cpuMs();
+  await work();
+  return { cpuMs: cpuMs() - before, peakMb: peakMbOf(pid), runs: 1 };
 }
