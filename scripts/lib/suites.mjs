@@ -18,7 +18,7 @@ export const suites = {
   },
   nats: { folders: ['system/messaging', 'system/security'], tools: ['haproxy', 'tinyproxy', ...otherServers] },
   console: { folders: ['ui'], tools: ['jq', ...otherServers] },
-  faults: { folders: ['faults', 'bench'], tools: ['spin'] },
+  faults: { folders: ['faults', 'bench'], tools: ['spin', 'sshd'] },
   hosts: {
     folders: ['project/deploy', 'project/hosts'],
     tools: [

@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { readOptions, refuse } from '../../support/options.js';
 import { measureFleet } from './fleet.js';
+import { hostsRefused, measureHosts } from './hosts.js';
 import { measureKeys } from './keys.js';
 import type { Measured } from './meter.js';
 
@@ -13,7 +14,7 @@ const usage = {
 const given = readOptions(usage, {
   sites: { type: 'string', number: 'whole', default: '100', describe: 'of the small fleet' },
   seed: { type: 'string', number: 'whole', describe: 'of the files; by default a new one' },
-  only: { type: 'string', default: 'fleet,keys', describe: 'parts to run' },
+  only: { type: 'string', default: 'fleet,keys,hosts', describe: 'parts to run' },
   profile: { type: 'string', describe: "a folder for CPU profiles of the large fleet's commands and controllers" },
 });
 const seed = Number(given.seed ?? randomInt(2 ** 31));
@@ -23,8 +24,11 @@ const repeatMs = 5_000;
 const parts = new Map([
   ['fleet', measureFleet],
   ['keys', measureKeys],
+  ['hosts', measureHosts],
 ]);
 const chosen = given.only.split(',').map((name) => parts.get(name) ?? refuse(usage, `there is no part "${name}"`));
+const refused = chosen.includes(measureHosts) ? hostsRefused() : null;
+if (refused !== null) refuse(usage, `the part "hosts" ${refused}; leave it out with --only fleet,keys`);
 
 async function measure(sites: number, profiles?: string): Promise<readonly Measured[]> {
   const all: Measured[] = [];
