@@ -121,12 +121,15 @@ export async function requestByClient({ meter, cluster: { api }, sites, random }
   };
   const read = (job: string, work: () => Promise<unknown>) => meter.runningRepeatedly('client', job, process.pid, work);
   await read('model.get, every site', () => forEachSite((id) => api.request('model.get', { kind: 'config', id })));
-  await meter.running('client', 'model.update, every site', process.pid, () =>
-    forEachSite((id) =>
-      api.request('model.update', { kind: 'config', id, patch: { spec: { data: { text: drawnText(random, 40) } } } }),
-    ),
-  );
   await read('routers.list, every site', () => allRouters(api));
+  // The routers' reports are part of the leader's work, and would otherwise count towards the next job.
+  const isApplied = async () => (await api.request('routers.rollout', {})).counts.pending === 0;
+  await meter.running('client', 'model.update, every site, until they run it', process.pid, async () => {
+    await forEachSite((id) =>
+      api.request('model.update', { kind: 'config', id, patch: { spec: { data: { text: drawnText(random, 40) } } } }),
+    );
+    await eventually(isApplied, { what: 'the routers to apply the updates', timeoutMs, intervalMs: 1_000 });
+  });
 }
 
 export async function driveAgent(
