@@ -10,6 +10,11 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 
 export const pageLimit = 500;
+/**
+ * The view of a router with a few programs has more than 1 KB, so 500 such views do not fit into one answer. The leader
+ * would build and encode them all, and then send half.
+ */
+export const routersPageLimit = 250;
 
 export async function allOfKind(client: ApiClient, kind: string, limit = 1_000): Promise<readonly Entity[]> {
   const found: Entity[] = [];
@@ -30,7 +35,7 @@ export async function allRouters(
   for (;;) {
     const page = await client.request(
       'routers.list',
-      { ...params, after: found.at(-1)?.id, limit: pageLimit },
+      { ...params, after: found.at(-1)?.id, limit: routersPageLimit },
       options,
     );
     found.push(...page.routers);

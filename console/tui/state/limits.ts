@@ -29,7 +29,6 @@ export const historyMax = 50;
 export const placesMax = 32;
 export const inputLengthMax = 1_000;
 
-export const routersPageLimit = 500;
 export const entitiesPageLimit = 500;
 /** Minimum pause between two polls of the list of routers. */
 export const routersPollMs = 1_000;

@@ -1,9 +1,10 @@
 /** The list of routers, read from the leader in pages. */
 
 import { memoized } from '../../../../messaging/util/memoize.js';
+import { routersPageLimit } from '../../../client/read-routers.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
-import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
+import { routersMax, routersPollMs, routersPollMsPerRouter } from '../limits.js';
 import { routerTrouble } from '../lists/trouble.js';
 import type { AnswerTo, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
