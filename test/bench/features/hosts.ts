@@ -32,7 +32,8 @@ async function deployRelease(machines: Machines, operator: Machine, { sites, see
     mkdirSync(path.dirname(file), { recursive: true });
     writeFileSync(file, text);
   }
-  await operator.succeed('quorate apply -f fleet --stages none --wait=false --yes');
+  // The agent's folder of a large fleet exceeds the limits of release 0.12.0.
+  await operator.succeed('rm fleet/agent.yaml && quorate apply -f fleet --stages none --wait=false --yes');
   await writeWithDependencies(await pack(), operator.pathOf(packageFile));
   await operator.succeed(installCurrent);
   await addSiteKeys(new AuthStore(operator.pathOf('quorate-auth')), sites);
