@@ -4,7 +4,7 @@ import { readOptions, refuse } from '../../support/options.js';
 import { measureFleet } from './fleet.js';
 import { hostsRefused, measureHosts } from './hosts.js';
 import { measureKeys } from './keys.js';
-import type { Measured } from './meter.js';
+import type { Measured, Run } from './meter.js';
 
 const usage = {
   command: 'npm run bench features',
@@ -30,26 +30,33 @@ const chosen = given.only.split(',').map((name) => parts.get(name) ?? refuse(usa
 const refused = chosen.includes(measureHosts) ? hostsRefused() : null;
 if (refused !== null) refuse(usage, `the part "hosts" ${refused}; leave it out with --only fleet,keys`);
 
-async function measure(sites: number, profiles?: string): Promise<readonly Measured[]> {
+async function measure(
+  part: (run: Run) => Promise<void>,
+  sites: number,
+  profiles?: string,
+): Promise<readonly Measured[]> {
   const all: Measured[] = [];
   const record = (one: Measured): void => {
     all.push(one);
     console.error(`${sites} sites, ${one.through}, ${one.job}: ${Math.round(one.tookMs)} ms`);
   };
-  for (const measurePart of chosen) await measurePart({ sites, seed, repeatMs, profiles, record });
+  await part({ sites, seed, repeatMs, profiles, record });
   return all;
 }
 
 const sites = Number(given.sites);
-const [small, large] = [await measure(sites), await measure(factor * sites, given.profile)];
 const row = (cells: readonly string[]): void => console.log(`| ${cells.join(' | ')} |`);
 console.log(
   `${sites} and ${factor * sites} sites, seed ${seed}. The leader's routine work is subtracted from its time.\n`,
 );
 row(['through', 'job', 'CPU, ms', 'growth', 'peak, MB', "leader's CPU, ms", 'growth', 'elapsed, ms']);
 row(['---', '---', ...Array(6).fill('---:')]);
-for (const [at, one] of small.entries()) {
-  const other = large[at] ?? one;
+for (const part of chosen) {
+  const [small, large] = [await measure(part, sites), await measure(part, factor * sites, given.profile)];
+  for (const [at, one] of small.entries()) compare(one, large[at] ?? one);
+}
+
+function compare(one: Measured, other: Measured): void {
   const shown = (figure: number): string => figure.toFixed(figure < 10 ? 1 : 0);
   const both = (key: 'cpuMs' | 'peakMb' | 'leaderCpuMs' | 'tookMs') =>
     Number.isNaN(one[key] + other[key]) ? '' : `${shown(one[key])} → ${shown(other[key])}`;
