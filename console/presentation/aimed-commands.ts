@@ -41,7 +41,10 @@ export function aimedText(text: string, aim: Aim | undefined): string {
   }, text);
 }
 
-/** As in "run `quorate check nats` on its host". Remedies, also those of released controllers, have no field for this. */
+/**
+ * As in "run `quorate check nats` on its host". The text is read because a remedy is one string, also in the answers of
+ * 0.12.0 and in the stored records of operations. A field could therefore not replace this function.
+ */
 export const isForAnotherHost = (textAfterCommand: string): boolean => textAfterCommand.startsWith('` on ');
 
 function aimedWords({ words }: SuggestedCommand, after: string, aim: Aim): readonly string[] {
