@@ -22,3 +22,15 @@ export function firstWithin<Item extends object>(items: readonly Item[], countMa
   }
   return taken;
 }
+
+/** Reads items until they have `bytesMax` in total. */
+export function upTo<Item>(bytesMax: number, items: Iterable<Item>, bytesOf: (item: Item) => number): Item[] {
+  const taken: Item[] = [];
+  let bytes = 0;
+  for (const item of items) {
+    taken.push(item);
+    bytes += bytesOf(item);
+    if (bytes >= bytesMax) break;
+  }
+  return taken;
+}

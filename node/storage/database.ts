@@ -297,18 +297,6 @@ export function translate<Result>(path: string, work: () => Result): Result {
   }
 }
 
-/** Reads rows until they have `bytesMax` in total. */
-export function upTo<Row>(bytesMax: number, rows: Iterable<Row>, bytesOf: (row: Row) => number): readonly Row[] {
-  const taken: Row[] = [];
-  let bytes = 0;
-  for (const row of rows) {
-    taken.push(row);
-    bytes += bytesOf(row);
-    if (bytes >= bytesMax) break;
-  }
-  return taken;
-}
-
 /** Runs synchronous `work` on an open database, and closes the database, also after an error. */
 export function withDatabase<Result>(database: Connection, work: (database: Connection) => Result): Result {
   try {

@@ -3,9 +3,10 @@
  * damaged file is replaced by an empty one, and the events are fetched again from the other controllers.
  */
 import { randomUUID } from 'node:crypto';
+import { upTo } from '../../messaging/util/json-size.js';
 import { toQuorateError } from '../../messaging/wire/errors.js';
 import type { HistoryKind } from '../../messaging/wire/history-kinds.js';
-import { type Connection, openDatabase, type Schema, translate, upTo } from './database.js';
+import { type Connection, openDatabase, type Schema, translate } from './database.js';
 import { removeDatabase } from './directory/files.js';
 
 export interface HistoryRow {

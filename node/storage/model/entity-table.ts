@@ -1,11 +1,12 @@
 /** The entities of model.db, and the references between them. */
 
 import { boundedCache } from '../../../messaging/util/caches.js';
+import { upTo } from '../../../messaging/util/json-size.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { EntityReference, ListOptions } from '../../model/store.js';
 import { asciiLowerCase } from '../../model/store.js';
-import { type Connection, upTo } from '../database.js';
+import type { Connection } from '../database.js';
 
 import { lengthOf, parseEntity } from './rows.js';
 

@@ -1,9 +1,10 @@
 /** The journal of model.db: the outcome of each recent request, with indexes in memory by request id and by size. */
 
+import { upTo } from '../../../messaging/util/json-size.js';
 import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
 import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
 import type { ChangeRow, ChangeSearch, JournalRow, LargeChangesView } from '../../model/store.js';
-import { type Connection, upTo } from '../database.js';
+import type { Connection } from '../database.js';
 import { RequestIndex } from './request-index.js';
 
 import { lengthOf, parse, parseEntity } from './rows.js';
