@@ -5,16 +5,12 @@ import { grantsAccess, listKeys } from '../../messaging/rules/registers/key-regi
 import { reportOf } from '../../messaging/rules/rollout/programs.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { ignoring, QuorateError } from '../../messaging/wire/errors.js';
+import type { ApiParams } from '../../messaging/wire/schemas/api.js';
 import { inspectionTimes } from '../../messaging/wire/schemas/inspection.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../messaging/wire/schemas/router.js';
 
 export const pageLimit = 500;
-/**
- * The view of a router with a few programs has more than 1 KB, so 500 such views do not fit into one answer. The leader
- * would build and encode them all, and then send half.
- */
-export const routersPageLimit = 250;
 
 export async function allOfKind(client: ApiClient, kind: string, limit = 1_000): Promise<readonly Entity[]> {
   const found: Entity[] = [];
@@ -27,17 +23,13 @@ export async function allOfKind(client: ApiClient, kind: string, limit = 1_000):
 
 export async function allRouters(
   client: ApiClient,
-  params: { readonly missing?: boolean; readonly verdicts?: boolean } = {},
+  params: Omit<ApiParams<'routers.list'>, 'configs'> = {},
   options?: RequestOptions,
   countMax = Number.POSITIVE_INFINITY,
 ): Promise<readonly RouterView[]> {
   const found: RouterView[] = [];
   for (;;) {
-    const page = await client.request(
-      'routers.list',
-      { ...params, after: found.at(-1)?.id, limit: routersPageLimit },
-      options,
-    );
+    const page = await client.request('routers.list', { ...params, after: found.at(-1)?.id ?? params.after }, options);
     found.push(...page.routers);
     if (!page.more || page.routers.length === 0 || found.length >= countMax) return found;
   }

@@ -168,6 +168,7 @@ export const apiVerbs = {
     params: z.object({
       /** Returns only ids that sort after this one. */
       after: z.string().max(64).optional(),
+      /** A page has fewer routers if they reach its size. */
       limit: z.int().min(1).max(1000).default(500),
       /** Also lists the enabled routers of the model that are missing. */
       missing: z.boolean().optional(),

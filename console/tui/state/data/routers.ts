@@ -1,7 +1,6 @@
 /** The list of routers, read from the leader in pages. */
 
 import { memoized } from '../../../../messaging/util/memoize.js';
-import { routersPageLimit } from '../../../client/read-routers.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPollMs, routersPollMsPerRouter } from '../limits.js';
@@ -14,10 +13,7 @@ import { oneEach } from './model-data.js';
 export function pollRouters(state: State): Step<State> {
   if (!mayAsk(state) || !isDue(state.routers, state.now)) return [state, []];
   const routers = { ...state.routers, pending: 1 };
-  return [
-    { ...state, routers },
-    [pollRequest({ verb: 'routers.list', params: { limit: routersPageLimit, missing: true, verdicts: true } })],
-  ];
+  return [{ ...state, routers }, [pollRequest({ verb: 'routers.list', params: { missing: true, verdicts: true } })]];
 }
 
 /** Adds one page. The shown list changes only when all pages have arrived. */

@@ -1,8 +1,9 @@
 /** Verbs about routers and rollouts. */
 
 import { stagedSizeRefusal } from '../../../../messaging/rules/model/large-data.js';
+import { jsonBytes, upTo } from '../../../../messaging/util/json-size.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import type { ApiParsedParams, ApiResult } from '../../../../messaging/wire/schemas/api.js';
+import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { type RequestContext, readBarrier } from '../../../member/callers/requests.js';
@@ -16,53 +17,36 @@ import type { ReportCounter } from '../../fleet/rollouts/report-counter.js';
 import type { LeaderContext } from '../../fleet/rollouts/rollout-driver.js';
 import { RolloutTimer } from '../../fleet/rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../../fleet/rollouts/staged-rollouts.js';
-import { missingView, whyNotInspectable } from '../../fleet/routers/index.js';
+import { whyNotInspectable } from '../../fleet/routers/index.js';
+import { pageBytesMax } from '../../limits/answers.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
 export function routerVerbs({ replica, routerService }: Serving, counter: ReportCounter, history: ConfigHistory) {
-  /**
-   * Returns the views of these routers. A router of which the leader has no record is omitted if it is disabled or not in the
-   * model.
-   */
-  function viewsOf(ids: readonly string[], after = '', limit = Infinity): readonly RouterView[] {
-    const service = routerService();
-    const missing = new Set(service.roster.missing());
-    const viewOf = (id: string) =>
-      missing.has(id) ? [missingView(id)] : service.routers(idBefore(id), 1).filter((view) => view.id === id);
-    const later = ids.filter((id) => id > after).sort();
-    return [...later.values().flatMap(viewOf).take(limit)];
-  }
-
-  async function listConfigs({ after, limit, configs = {} }: ApiParsedParams<'routers.list'>) {
+  async function listConfigs({ after = '', limit, configs = {} }: ApiParsedParams<'routers.list'>) {
     await readBarrier(replica());
     const { router, change, concerned } = configs;
     const command = change && (await counter.reachOf(change));
     const named = router === undefined ? concerned && command?.reach.now()?.routers : [router];
-    const views = named ? viewsOf([...named], after, limit + 1) : routerService().routers(after, limit + 1, true);
-    const { rows, last } = await runningConfigs(history, views.slice(0, limit), configs, command);
-    const more = last !== views.at(-1)?.id;
-    return { routers: [], more, configs: { rows, last } };
+    const service = routerService();
+    const later = named && [...named].filter((id) => id > after && service.has(id));
+    const ids = later ? later.sort() : service.idsAfter(after, limit + 1, true);
+    const { rows, last } = await runningConfigs(history, service.viewsOf(ids.slice(0, limit)), configs, command);
+    return { routers: [], more: last !== ids.at(-1), configs: { rows, last } };
   }
 
-  async function judged(page: ApiResult<'routers.list'>): Promise<ApiResult<'routers.list'>> {
-    const routers = await withVerdicts(history, page.routers);
-    return { ...page, routers, more: page.more || routers.length < page.routers.length };
+  function listRouters({ after = '', limit, missing = false, verdicts }: ApiParsedParams<'routers.list'>) {
+    const service = routerService();
+    const ids = service.idsAfter(after, limit + 1, missing);
+    const provisional = !service.reports.presence.requests.isSettled || undefined;
+    const pageOf = (routers: RouterView[]) => ({ routers, more: routers.at(-1)?.id !== ids.at(-1), provisional });
+    const views = service.viewsOf(ids.slice(0, limit));
+    return verdicts ? withVerdicts(history, views).then(pageOf) : () => pageOf(upTo(pageBytesMax, views, jsonBytes));
   }
 
   return {
-    'routers.list': (params) => {
-      if (params.configs !== undefined) return listConfigs(params);
-      const service = routerService();
-      const { after, limit } = params;
-      const page = () => {
-        const routers = service.routers(after, limit + 1, params.missing);
-        const provisional = !service.reports.presence.requests.isSettled || undefined;
-        return { routers: routers.slice(0, limit), more: routers.length > limit, provisional };
-      };
-      return params.verdicts ? judged(page()) : page;
-    },
+    'routers.list': (params) => (params.configs === undefined ? listRouters(params) : listConfigs(params)),
     'routers.rollout': async (params) => {
       await readBarrier(replica());
       return counter.summarize(routerService().reports, params);
@@ -71,7 +55,7 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
     'routers.inspect': async ({ router: id }, { from }) => {
       await readBarrier(replica());
       const viewOf = (): RouterView => {
-        const [view] = viewsOf([id]);
+        const [view] = routerService().viewsOf([id]);
         if (view !== undefined) return view;
         throw new QuorateError(
           'not-found',
@@ -88,10 +72,6 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
     'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
   } satisfies Partial<ApiHandlers>;
 }
-
-/** A text that sorts just before this id, with no id in between. */
-const idBefore = (id: string): string =>
-  `${id.slice(0, -1)}${String.fromCharCode(id.charCodeAt(id.length - 1) - 1)}\x7f`;
 
 /** The timer acts for the leader as these verbs do for a client. */
 export function rolloutVerbs(

@@ -79,7 +79,7 @@ export class ConfigHistory {
    * Calls `use` for the first of these routers, until it returns false or the time is over. The other methods are valid only
    * during that call, and for that router.
    */
-  async visit<Router extends { readonly id: string }>(routers: readonly Router[], use: (router: Router) => boolean) {
+  async visit<Router extends { readonly id: string }>(routers: Iterable<Router>, use: (router: Router) => boolean) {
     const endsAtMs = this.#now() + visitMsMax;
     await this.#whenRead(
       routers,
@@ -108,7 +108,7 @@ export class ConfigHistory {
    * Calls `use` for each item once the index is up to date and `readMore` returns false for the item. Yields to the event loop
    * whenever the budget is used up.
    */
-  async #whenRead<Item>(items: readonly Item[], readMore: (item: Item) => boolean, use: (item: Item) => boolean) {
+  async #whenRead<Item>(items: Iterable<Item>, readMore: (item: Item) => boolean, use: (item: Item) => boolean) {
     let isCaughtUp = false;
     for (const item of items) {
       for (let isReady = false; !isReady;) {

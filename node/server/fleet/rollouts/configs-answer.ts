@@ -1,5 +1,6 @@
 /** Answers the questions about what routers run, in pages. `config-verdict.ts` judges each router. */
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
+import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import {
@@ -9,12 +10,11 @@ import {
   type RunningParams,
   runningKeyOf,
 } from '../../../../messaging/wire/schemas/running-configs.js';
+import { pageBytesMax } from '../../limits/answers.js';
 import type { CommandReach } from './command-reach.js';
 import type { ConfigHistory } from './config-history.js';
 import { type Reporting, verdictsOf } from './config-verdict.js';
 
-/** A page ends after about this many bytes. */
-const pageBytesMax = 256 * 1024;
 const rowBytesMax = 1_500;
 
 /** The command that a request names. */
@@ -26,7 +26,7 @@ interface Command {
 /** @returns the rows, and the last router that they cover */
 export async function runningConfigs(
   history: ConfigHistory,
-  routers: readonly Reporting[],
+  routers: Iterable<Reporting>,
   only: RunningParams,
   command?: Command,
 ): Promise<{ rows: RunningConfig[]; last: string | undefined }> {
@@ -65,14 +65,17 @@ function isReplaced({ lacks, change }: Pick<RunningConfig, 'lacks' | 'change'>, 
   return typeof wanted === 'object' && hasReached(wanted.position, { ...position, index: position.index + 1 });
 }
 
-/** The first of these routers, each with the configs that it is not known to run. */
-export async function withVerdicts(history: ConfigHistory, routers: readonly RouterView[]): Promise<RouterView[]> {
+/** One page of these routers, each with the configs that it is not known to run. */
+export async function withVerdicts(history: ConfigHistory, routers: Iterable<RouterView>): Promise<RouterView[]> {
   const judged: RouterView[] = [];
+  let bytes = 0;
   await history.visit(routers, (router) => {
     const found = router.online ? verdictsOf(history, router).filter((each) => !isCurrent(each)) : [];
     const notCurrent = found.map(({ type, state, reason }) => ({ type, state, reason }));
-    judged.push(notCurrent.length > 0 ? { ...router, notCurrent } : router);
-    return true;
+    const view = notCurrent.length > 0 ? { ...router, notCurrent } : router;
+    judged.push(view);
+    bytes += jsonBytes(view);
+    return bytes < pageBytesMax;
   });
   return judged;
 }

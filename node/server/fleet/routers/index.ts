@@ -12,7 +12,7 @@ export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
 export { knownRouterSchema, knownRouters, knownRoutersFile } from './presence/known.js';
 export type { ReportedModel, RouterStates } from './presence/router-record.js';
-export { missingView, type Progress } from './presence/router-views.js';
+export type { Progress } from './presence/router-views.js';
 export type { Report } from './presence/sessions.js';
 export type { RouterReports } from './reports.js';
 export { RouterService } from './service.js';

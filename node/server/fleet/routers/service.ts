@@ -12,6 +12,7 @@ import { compiled } from '../../../../messaging/util/compiled-schema.js';
 import { validate, type WireError } from '../../../../messaging/wire/errors.js';
 import type { HistoryMark } from '../../../../messaging/wire/history-mark.js';
 import { identifierSchema } from '../../../../messaging/wire/identifiers.js';
+import { byCodeUnit } from '../../../../messaging/wire/model/entity-hash.js';
 import { isSamePosition, type Position } from '../../../../messaging/wire/position.js';
 import { protocolVersion } from '../../../../messaging/wire/protocol.js';
 import { contentsVersion } from '../../../../messaging/wire/schemas/contents.js';
@@ -56,6 +57,9 @@ import type { ReadGraph } from './sync/model-copy.js';
 import type { ContentsReport } from './verification/expected-contents.js';
 import { checkEndpoints } from './verification/mark-check.js';
 import { type Objection, objectionOf } from './verification/objections.js';
+
+/** The views of one batch share the lookups of the model's position and of the controllers. */
+const viewsAtOnce = 16;
 
 export class RouterService {
   /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
@@ -134,19 +138,35 @@ export class RouterService {
     this.#tick();
   }
 
-  /** Known routers with ids after `after`, ordered by id, at most `limit`. */
-  routers(after = '', limit?: number, withMissing = false): readonly RouterView[] {
+  /** The views of those routers that are known. By default, of all of them, ordered by id. */
+  routers(ids?: readonly string[]): readonly RouterView[] {
     const controllers = this.#options.endpoints()?.controllers.map(({ id }) => id);
     const isGone = (id: string | null): boolean =>
       id !== null && (controllers?.includes(id) === false || this.#options.isSilent?.(id) === true);
     // A router reports the controller that answered its last hello, which may have been removed or have failed since.
-    const known = this.#presence.views
-      .view(this.#standing(), this.#now(), after, limit)
+    return this.#presence.views
+      .view(this.#standing(), this.#now(), ids)
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
+  }
+
+  /** Whether this controller has a record of the router, or the model has it enabled. */
+  has(id: string): boolean {
+    return this.#presence.has(id) || this.roster.isMissing(id);
+  }
+
+  /** Yields the views of the routers that this service `has`. They are built a few at a time, as a reader may stop early. */
+  *viewsOf(ids: readonly string[]): Generator<RouterView, undefined> {
+    for (let from = 0; from < ids.length; from += viewsAtOnce) {
+      const some = ids.slice(from, from + viewsAtOnce);
+      const missing = some.filter((id) => this.roster.isMissing(id)).map(missingView);
+      yield* [...this.routers(some), ...missing].sort((one, other) => byCodeUnit(one.id, other.id));
+    }
+  }
+
+  /** The first `limit` ids of routers that sort after `after`. */
+  idsAfter(after: string, limit: number, withMissing: boolean): string[] {
     const missing = withMissing ? this.roster.missing().filter((id) => id > after) : [];
-    if (missing.length === 0) return known;
-    const all = [...known, ...missing.sort().slice(0, limit).map(missingView)];
-    return all.sort((one, other) => (one.id < other.id ? -1 : 1)).slice(0, limit);
+    return [...this.#presence.views.idsAfter(after, limit), ...missing].sort(byCodeUnit).slice(0, limit);
   }
 
   /** A cheap subset of `routers`, in no particular order. */

@@ -137,15 +137,16 @@ export class FleetViews {
       if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
   }
 
-  /**
-   * Routers with ids after `after`, in the order of their ids, at most `limit`, so that a list of ten thousand can be read
-   * in pages.
-   */
-  view(standing: Standing, nowMs: number, after = '', limit = Number.POSITIVE_INFINITY): readonly RouterView[] {
+  /** The first `limit` ids that sort after `after`. */
+  idsAfter(after: string, limit: number): string[] {
     const ids = this.#parts.sortedIds();
     const from = firstMatching(ids, (id) => id > after);
+    return ids.slice(from, from + limit);
+  }
+
+  /** The views of those routers that are known. By default, of all of them, ordered by id. */
+  view(standing: Standing, nowMs: number, ids = this.#parts.sortedIds()): readonly RouterView[] {
     return ids
-      .slice(from, from + limit)
       .flatMap((id) => this.#parts.routers.get(id) ?? [])
       .map((seen) =>
         viewOf(seen, this.#parts.lifted(seen), this.#syncOf(seen, standing), this.#parts.liveness.stallOf(seen), nowMs),

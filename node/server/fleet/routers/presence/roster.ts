@@ -47,7 +47,11 @@ export class Roster {
     return [...this.#enabled.keys()].filter((id) => !this.#options.presence.has(id));
   }
 
-  /** For how many milliseconds each of those has been missing. A restart of this controller does not begin that time anew. */
+  isMissing(id: string): boolean {
+    return this.#enabled.has(id) && !this.#options.presence.has(id);
+  }
+
+  /** For how many milliseconds each missing router has been missing. A restart of this controller does not begin that time anew. */
   missingFor(): [router: string, forMs: number][] {
     const { model, now } = this.#options;
     return this.missing().map((id) => {

@@ -254,7 +254,7 @@ test('routers are listed in pages, in the order of their ids, each once', (t) =>
   for (const id of ids) presence.heartbeat(beat(id), standing, 0);
   const listed: string[] = [];
   for (;;) {
-    const page = presence.views.view(standing, 0, listed.at(-1), 4).map((each) => each.id);
+    const page = presence.views.idsAfter(listed.at(-1) ?? '', 4);
     listed.push(...page);
     if (page.length < 4) break;
   }
@@ -263,7 +263,7 @@ test('routers are listed in pages, in the order of their ids, each once', (t) =>
     ids.toSorted((one, other) => (one < other ? -1 : 1)),
   );
   presence.heartbeat(beat('r00'), standing, 0);
-  t.is(presence.views.view(standing, 0, 'r0', 1)[0]?.id, 'r00', 'one that came meanwhile is in its place');
+  t.is(presence.views.idsAfter('r0', 1)[0], 'r00', 'one that came meanwhile is in its place');
 });
 
 test('if two processes use one router id, the second is refused for as long as the first is online', (t) => {
