@@ -35,6 +35,16 @@ export async function allRouters(
   }
 }
 
+/** The first `limit` routers whose ids start with `prefix`. */
+export async function routersWithPrefix(client: ApiClient, prefix: string, limit: number): Promise<RouterView[]> {
+  const routers = await allRouters(client, { after: prefix && idBefore(prefix), limit }, undefined, limit);
+  return routers.filter(({ id }) => id.startsWith(prefix)).slice(0, limit);
+}
+
+/** A text that sorts just before this id, with no id in between. Like an id, it has at most 64 characters. */
+const idBefore = (id: string): string =>
+  `${id.slice(0, -1)}${String.fromCharCode(id.charCodeAt(id.length - 1) - 1)}\x7f`.slice(0, 64);
+
 /** For decisions that must not take a router for offline which the leader has yet to find out about. */
 export async function settledRouters(client: ApiClient): Promise<readonly RouterView[]> {
   const isSettled = async () => !(await client.request('routers.list', { limit: 1 })).provisional || undefined;

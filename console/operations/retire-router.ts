@@ -17,7 +17,7 @@ import { appliedLines, type FolderOptions } from '../auth/flows/outcome.js';
 import { hasToken, identityOf } from '../auth/folder/deployment.js';
 import { AuthStore } from '../auth/folder/store.js';
 import { revokeKeys } from '../auth/keys.js';
-import { allOfKind } from '../client/read-routers.js';
+import { allOfKind, routersWithPrefix } from '../client/read-routers.js';
 import { requireAccess } from '../session/access.js';
 import { type ClientSettings, type Session, withSession } from '../session/session.js';
 import { type CheckFlags, confirm, replanning } from '../terminal/confirm.js';
@@ -85,14 +85,7 @@ function accessFor(directory: string, cluster: string, servers: readonly string[
 }
 
 async function presenceOf(client: ApiClient, id: string) {
-  // A page starts after the given id, so start from a prefix of the router's id, which sorts shortly before it.
-  let after = id.slice(0, -1);
-  for (;;) {
-    const { routers, more } = await client.request('routers.list', { after });
-    const found = routers.find((each) => each.id === id);
-    after = routers.at(-1)?.id ?? id;
-    if (found !== undefined || !more || after > id) return found;
-  }
+  return (await routersWithPrefix(client, id, 1)).find((each) => each.id === id);
 }
 
 /** @throws QuorateError `not-found` */

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { type MemberRow, membersOf } from '../../../messaging/rules/health/judge/members.js';
 import type { OperationView } from '../../../messaging/wire/schemas/operations.js';
+import { routersWithPrefix } from '../../client/read-routers.js';
 import { factsOf } from '../../session/cluster-view.js';
 import { contextsPath, readContexts } from '../../session/contexts.js';
 import { withSession } from '../../session/session.js';
@@ -45,20 +46,17 @@ export async function completeByAsking(
     if (asked === 'snapshot' && node === undefined) return { type: 'words', words: [filesMark] };
     // In a comma-separated list only the last item is completed.
     const before = typed.slice(0, typed.lastIndexOf(',') + 1);
-    const ask = (client: ApiClient) => namesOf({ asked, client, cluster: given.cluster, node, kind: words[0], typed });
+    const item = typed.slice(before.length);
+    const ask = (client: ApiClient) =>
+      namesOf({ asked, client, cluster: given.cluster, node, kind: words[0], typed: item });
     const given = { ...resolveSettings(clientSettings, sources), timeoutMs: askMaxMs };
     const quiet = new Output({ ...io, stderr: { write: () => true } }, { json: false, quiet: true, noColor: true });
     const names = await Promise.race([
       withSession({ out: quiet }, given, ({ client }) => ask(client)),
       sleep(askMaxMs, [], { ref: false }),
     ]);
-    return listed(
-      names
-        .filter((name) => plainWord.test(name))
-        .slice(0, namesMax)
-        .map((name) => `${before}${name}`),
-      typed,
-    );
+    const offered = names.filter((name) => name.startsWith(item) && plainWord.test(name)).slice(0, namesMax);
+    return { type: 'words', words: offered.map((name) => `${before}${name}`) };
   } catch {
     return listed([], typed);
   }
@@ -93,10 +91,8 @@ async function namesOf({ asked, client, cluster, node, kind = '', typed }: Askin
       const { snapshots } = await client.request('snapshot.list', {}, { node: node ?? '' });
       return snapshots.map(({ name }) => name);
     }
-    case 'router': {
-      const { routers } = await client.request('routers.list', { limit: 1_000 });
-      return routers.map(({ id }) => id);
-    }
+    case 'router':
+      return (await routersWithPrefix(client, typed, namesMax)).map(({ id }) => id);
     case 'entity': {
       const filter = typed === '' ? {} : { filter: typed };
       const { entities } = await client.request('model.list', { kind, stale: true, limit: namesMax, ...filter });

@@ -1,9 +1,10 @@
 import test from 'ava';
 import * as fc from 'fast-check';
-import { allRouters } from '../../../console/client/read-routers.js';
+import { allRouters, routersWithPrefix } from '../../../console/client/read-routers.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
+import { outputOf, quorateWith } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { createFleet, type Fleet, fleetRouterId } from '../../support/fleet.js';
 import { testSeed } from '../../support/seed.js';
@@ -98,4 +99,26 @@ test.serial('the pages of what routers run cover each router once', async (t) =>
     t.deepEqual(covered.sort(), known);
   });
   await fc.assert(property, drawn(5));
+});
+
+test.serial('routers are found by the start of their ids, on any page', async (t) => {
+  t.timeout(300_000);
+  const cluster = await started();
+  const prefix = fc
+    .tuple(fc.constantFrom(...known, ...missing), fc.nat(12))
+    .map(([id, cut]) => id.slice(0, Math.max(0, id.length - cut)));
+  const property = fc.asyncProperty(prefix, fc.integer({ min: 1, max: 200 }), async (start, limit) => {
+    t.deepEqual(
+      (await routersWithPrefix(cluster.api, start, limit)).map(({ id }) => id),
+      known.filter((id) => id.startsWith(start)).slice(0, limit),
+    );
+  });
+  await fc.assert(property, { ...drawn(40), examples: [[longestId, 1]] });
+  // Completion has a time limit, so a slow machine may need a second attempt.
+  const line = `__complete events --nats ${cluster.natsUrl} --cluster ${cluster.name} --router mute-00001,small-0014`;
+  const offered = await eventually(async () => (await outputOf(quorateWith([])(line))).trim(), { what: 'completion' });
+  t.deepEqual(
+    offered.split('\n'),
+    known.slice(-10).map((id) => `mute-00001,${id}`),
+  );
 });
