@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endOf } from '../../messaging/testing/process.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
+import { allRouters } from '../client/read-routers.js';
 import { eventLine } from '../inspect/events.js';
 import { formatClock } from '../presentation/format.js';
 import { glyphs } from '../presentation/tones.js';
@@ -29,12 +30,11 @@ export async function showHeadless(options: HeadlessOptions): Promise<void> {
   const follower = await followCluster(client, connection, cluster);
   while (!signal.aborted) {
     const { facts, health } = follower.view();
-    const routers = await client
-      .request('routers.list', { limit: 1000 }, { timeoutMs: everyMs, signal })
-      .then((answer) => ({
-        known: answer.routers.length,
-        online: answer.routers.filter((each) => each.online).length,
-        inSync: answer.routers.filter((each) => each.online && each.inSync).length,
+    const routers = await allRouters(client, {}, { timeoutMs: everyMs, signal })
+      .then((all) => ({
+        known: all.length,
+        online: all.filter((each) => each.online).length,
+        inSync: all.filter((each) => each.online && each.inSync).length,
       }))
       .catch(() => null);
     if (signal.aborted) break;
