@@ -2,8 +2,7 @@
  * The commands of `deploy`, on test machines with systemd and sshd. The cluster has the model and a key of each site, but
  * no routers are connected. The latest release deploys it, so that there is something to upgrade.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
+import { readFileSync } from 'node:fs';
 import { AuthStore } from '../../../console/auth/folder/store.js';
 import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { type Machine, Machines, machinesRefused } from '../../project/hosts/machines.js';
@@ -12,6 +11,7 @@ import { sshRefused } from '../../project/hosts/sshd.js';
 import { pack } from '../../project/package/installed.js';
 import { commits, latestRelease } from '../../project/released/sources.js';
 import { seededRandom } from '../../support/random.js';
+import { writeTree } from '../../support/trees.js';
 import { addSiteKeys } from './keys.js';
 import { Meter, type Run } from './meter.js';
 import { drawnFleet } from './site-files.js';
@@ -27,11 +27,7 @@ const installCurrent = `npm install --global --ignore-scripts ./${packageFile}`;
 async function deployRelease(machines: Machines, operator: Machine, { sites, seed }: Run): Promise<void> {
   for (const address of firstHosts) await machines.at(address);
   await operator.succeed(`quorate deploy plan --cluster production --hosts ${firstHosts} --ssh root`);
-  for (const [name, text] of Object.entries(drawnFleet(seededRandom(seed), sites))) {
-    const file = operator.pathOf(`fleet/${name}`);
-    mkdirSync(path.dirname(file), { recursive: true });
-    writeFileSync(file, text);
-  }
+  writeTree(operator.pathOf('fleet'), drawnFleet(seededRandom(seed), sites));
   // The agent's folder of a large fleet exceeds the limits of release 0.12.0.
   await operator.succeed('rm fleet/agent.yaml && quorate apply -f fleet --stages none --wait=false --yes');
   await writeWithDependencies(await pack(), operator.pathOf(packageFile));

@@ -112,11 +112,12 @@ export class Meter {
         for (const line of lines) await this.#run(line, env, code);
       }),
     );
-    const { leaderCpuMs, runs } = await this.#measure(() =>
-      this.#repeat(async () => {
+    const { leaderCpuMs, runs } = await this.#measure(async () => ({
+      ...noUsage,
+      runs: await this.#repeat(async () => {
         for (const line of lines) await outputOf(quorateWith(flags, { cwd, timeoutMs })(line), code);
       }),
-    );
+    }));
     this.#record('command', job, { ...once, leaderCpuMs, runs });
   }
 
@@ -129,20 +130,23 @@ export class Meter {
   async runningRepeatedly(through: Interface, job: string, pid: number, work: () => Promise<unknown>): Promise<void> {
     const measured = await this.#measure(async () => {
       let runs = 1;
-      const { cpuMs, peakMb } = await usageWhile(through, pid, async () => ({ runs } = await this.#repeat(work)));
+      const { cpuMs, peakMb } = await usageWhile(through, pid, async () => {
+        runs = await this.#repeat(work);
+      });
       return { cpuMs: cpuMs / runs, peakMb, runs };
     });
     this.#record(through, job, measured);
   }
 
-  async #repeat(work: () => Promise<unknown>): Promise<Usage> {
+  /** Returns the number of runs. */
+  async #repeat(work: () => Promise<unknown>): Promise<number> {
     const endAtMs = performance.now() + this.#options.repeatMs;
     let runs = 0;
     do {
       await work();
       runs += 1;
     } while (performance.now() < endAtMs);
-    return { ...noUsage, runs };
+    return runs;
   }
 
   async #run(line: string, env: Variables, code: number): Promise<string> {
