@@ -49,7 +49,7 @@ for (const release of Object.keys(commits).slice(1))
   'the latest release finds the same keys in a folder that this one has saved',
   async (t) => {
     t.timeout(300_000);
-    const compiled = path.join(await compileRelease(latestRelease, 'messaging,console'), 'dist/console/auth');
+    const compiled = path.join(await compileRelease(latestRelease, 'messaging,console'), 'dist/console/auth/folder');
     const latest = {
       ...(await import(path.join(compiled, 'store.js'))),
       ...(await import(path.join(compiled, 'key-entries.js'))),

@@ -2,12 +2,11 @@
  * Runs the tests of the latest release against this build. They notice a change of behaviour that a comparison of names
  * cannot see, even if today's tests were adapted to it. `QUORATE_TEST_RELEASED_FILES` selects files by a regular expression.
  */
-import { chmodSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
-import { atOnce } from '../../support/cli.js';
 import { runProcess } from '../../support/process.js';
 import { releaseRefused } from '../hosts/packages.js';
 import { excluded, files } from './own-tests.js';
@@ -49,19 +48,12 @@ async function replace(dist: string, name: string): Promise<void> {
   writeFileSync(file, `export { ${names} } from "${today}";\nexport * from "${pathToFileURL(released)}";\n`);
 }
 
-/** The changelog tells scripts to set these variables. Processes inherit them, but this helper builds its own environment. */
-function addUpgradeVariables(dist: string): void {
-  const file = path.join(dist, 'test/support/cli.js');
-  writeFileSync(file, readFileSync(file, 'utf8').replace('QUORATE_HTTP:', `...${JSON.stringify(atOnce)}, $&`));
-}
-
 async function prepare(): Promise<string> {
   const cwd = await compileRelease(latestRelease);
   // A reason quotes no word of a private template, and users install the shipped ones where anyone can read them.
   chmodSync(path.dirname(cwd), 0o755);
   symlinkSync(path.join(checkoutRoot, 'dist/packed'), path.join(cwd, 'dist/packed'));
   for (const name of replaced) await replace(path.join(cwd, 'dist'), name);
-  addUpgradeVariables(path.join(cwd, 'dist'));
   return cwd;
 }
 

@@ -1,4 +1,4 @@
-/** Records what a release answers to the commands of replay.ts: `npx node dist/test/project/released/record.js VERSION COMMIT`. */
+/** Records what a release answers to the commands of replay.ts: `node dist/test/project/released/record.js VERSION COMMIT`. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { productDefaults } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { type FinishedProcess, runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -80,7 +81,7 @@ export interface Answer {
 }
 
 /** Keys of times, positions and human-readable text, whose values may differ in any run or release. */
-const freeKeys = /^(?:createdAt|updatedAt|tookMs|position|message|remedy|details|why|source|notes)$/;
+const freeKeys = /^(?:createdAt|updatedAt|tookMs|position|message|remedy|details|why|source|notes|warnings)$/;
 
 function reduced(value: unknown, keepsValues: boolean): unknown {
   if (value === null) return null;
@@ -107,10 +108,12 @@ export function processOf(main: string): Run {
  * same build.
  */
 export async function replay(main: string, run: Run): Promise<readonly Answer[]> {
-  const cluster = await startCluster({ name: 'default', controllers: 1, launch: { main } });
+  // The status would otherwise depend on whether the first backup has been written.
+  const launch = { main, env: { QUORATE_BACKUP_EVERY: 'off' } };
+  const cluster = await startCluster({ name: 'default', controllers: 1, launch });
   const cwd = temporaryDirectory('replay');
   for (const [name, text] of Object.entries(files)) writeFileSync(path.join(cwd, name), text);
-  const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_AS: 'olga', XDG_CONFIG_HOME: cwd };
+  const env = { ...productDefaults, QUORATE_NATS: cluster.natsUrl, QUORATE_AS: 'olga', XDG_CONFIG_HOME: cwd };
   const answers: Answer[] = [];
   for (const { line, typesOnly } of script) {
     const { code, stdout, stderr } = await run([...line.split(' '), '--json'], { cwd, env });

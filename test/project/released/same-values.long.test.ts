@@ -18,7 +18,7 @@ import { type Fields, remarks, Typist, tightRemarks } from './typed-files.js';
 const files = 1_500;
 
 /** The modules below `console/` of the release that read settings and entities. */
-const readers = ['cli/config/file', 'model-files/formats/entity-document'];
+const readers = ['cli/config/file', 'change/input/apply/entity-files'];
 
 const keys = [
   'cluster',
@@ -95,7 +95,7 @@ function compare(
     compare(
       t,
       () => entity(),
-      (text) => fieldsOf(entities.parseDocuments(text, 'f.yaml')),
+      (text) => fieldsOf(entities.readEntityFile(text, 'f.yaml', undefined).documents),
       (text) => fieldsOf(readEntityFile(text, 'f.yaml', undefined).documents),
     );
   },

@@ -19,11 +19,12 @@ export const commits = {
   '0.10.0': 'a26d95e1',
   '0.11.0': '1d371389',
   '0.12.0': '72465bbc',
+  '0.13.0': 'feec0141',
 } as const;
 export type Release = keyof typeof commits;
 
 /** The only release whose programs and scripts must keep working. */
-export const latestRelease = '0.12.0' satisfies Release;
+export const latestRelease = '0.13.0' satisfies Release;
 
 export function unpackSources(commit: string, cwd: string): void {
   execFileSync('git', ['archive', '--output', path.join(cwd, 'source.tar'), commit], { cwd: checkoutRoot });
