@@ -91,7 +91,7 @@ export function withRouterReasons(
     add(
       'routers-off-window',
       `${who(leader.routers.offWindow.count, 'does', 'do')} not take changes in the window as intended (${causesOf(leader.routers.offWindow, commands)}).`,
-      "Check the router's clock, its time zone data and its version. If it is switched off during its window, give it another window.",
+      "Check the router's clock and its version. Time zones come from the ICU data of its Node, not from the system's tzdata, so an unknown zone needs a newer archive, Node or ICU library. If it is switched off during its window, give it another window.",
     );
   if (missing !== undefined) found.push(missingReason(missing, commands));
   if (notServing !== undefined) found.push(notServingReason(notServing, commands));

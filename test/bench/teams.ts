@@ -2,10 +2,12 @@
  * `npm run bench teams`: each team commits a change of its own program, and leaves the rollout waiting for the windows of three
  * regions. The routers are real router clients on the controllers' machine.
  */
+
 import { writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { wallTimeAt } from '../../messaging/util/time-zone.js';
 import { outputOf, quorateOn } from '../support/cli.js';
 import { startCluster } from '../support/cluster.js';
 import { createFleet, fleetRouterId } from '../support/fleet.js';
@@ -36,7 +38,8 @@ const teams = Array.from({ length: Number(given.teams) }, (_, at) => `team${at}`
 const patienceMs = 600_000;
 const file = join(temporaryDirectory('teams'), 'fleet.json');
 const windows = ['Europe/Berlin', 'Asia/Kolkata', 'America/Chicago'].map((zone, at) => {
-  const timeIn = (hours: number) => Temporal.Now.plainTimeISO(zone).add({ hours }).toString({ smallestUnit: 'minute' });
+  const timeIn = (hours: number) =>
+    new Date(wallTimeAt(zone, Date.now() + hours * 3_600_000)).toISOString().slice(11, 16);
   return `${timeIn(3 + 3 * at)}-${timeIn(5 + 3 * at)} ${zone}`;
 });
 

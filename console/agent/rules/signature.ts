@@ -1,6 +1,7 @@
 /** Verifies the signature of delivered rules with OpenSSH's `ssh-keygen`, as git does for a signed commit. */
 import { execFile } from 'node:child_process';
 import { readTextFile } from '../../../messaging/files/text-file.js';
+import { localTimeAt } from '../../../messaging/util/time-zone.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 
 export interface SignedRules {
@@ -102,9 +103,6 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
  * fixed offset. POSIX writes the sign of that offset the other way round.
  */
 function localTime(at: number): { readonly time: string; readonly zone: string } {
-  const local = Temporal.Instant.fromEpochMilliseconds(at).toZonedDateTimeISO(Temporal.Now.timeZoneId());
-  return {
-    time: local.toPlainDateTime().toString({ smallestUnit: 'second' }).replaceAll(/\D/g, ''),
-    zone: `LOCAL${local.offsetNanoseconds > 0 ? '-' : '+'}${local.offset.slice(1)}`,
-  };
+  const { time, offset } = localTimeAt(at);
+  return { time: time.replaceAll(/\D/g, ''), zone: `LOCAL${offset.startsWith('+') ? '-' : '+'}${offset.slice(1)}` };
 }

@@ -1,6 +1,8 @@
 /** The times at which a router takes changes, such as `Mon-Fri 22:00-06:00 Europe/Berlin`. Pure. */
 
 import * as z from 'zod';
+import { dayMs } from '../../util/time-units.js';
+import { instantsOf, isKnownZone, localTimeAt, localZoneAt, wallTimeAt } from '../../util/time-zone.js';
 import { tryOr } from '../../util/try-or.js';
 import type { Spec } from './kind.js';
 
@@ -38,8 +40,7 @@ function parseWindow(text: string): Window {
   if (!(from < dayMinutes && to <= dayMinutes)) throw new Error('is not like `Mon-Fri 22:00-06:00 Europe/Berlin`');
   if (zone === undefined) throw new Error('needs a time zone, such as Europe/Berlin or UTC');
   if (from === to) throw new Error('opens and closes at the same time; a whole day is 00:00-24:00');
-  // Temporal also accepts offsets and abbreviations such as EST. They are refused, because they ignore daylight saving time.
-  if (!/^UTC$|^[a-z]+\/[\w/+-]+$/i.test(zone) || !tryOr(() => new Temporal.ZonedDateTime(0n, zone), undefined))
+  if (!isKnownZone(zone))
     throw new Error(`has the unknown time zone ${zone}; use a name such as Europe/Berlin, or UTC`);
   return { days: days.split(',').flatMap(parseDays), from, to: to > from ? to : to + dayMinutes, zone };
 }
@@ -72,19 +73,13 @@ export function windowsOf(router: { readonly spec: Spec } | null | undefined): W
  * of the clock change. A time that occurs twice opens a window at its first occurrence, and closes one at its second.
  */
 function openingOf({ days, from, to, zone }: Window, at: number): Opening | undefined {
-  const today = Temporal.Instant.fromEpochMilliseconds(Math.floor(at)).toZonedDateTimeISO(zone).toPlainDate();
-  const instant = (day: Temporal.PlainDate, minutes: number, disambiguation: 'compatible' | 'later') => {
-    const local = day.toPlainDateTime().add({ minutes });
-    const zoned = local.toZonedDateTime(zone, { disambiguation });
-    const isSkipped = !zoned.toPlainDateTime().equals(local);
-    return (isSkipped ? (zoned.add({ nanoseconds: 1 }).getTimeZoneTransition('previous') ?? zoned) : zoned)
-      .epochMilliseconds;
-  };
+  const today = Math.floor(wallTimeAt(zone, at) / dayMs) * dayMs;
   // Search two weeks ahead, because a weekly window may fall entirely into the hour that daylight saving skips.
   for (let ahead = -1; ahead <= 14; ahead += 1) {
-    const day = today.add({ days: ahead });
-    if (!days.includes(day.dayOfWeek)) continue;
-    const opening = { opensAt: instant(day, from, 'compatible'), closesAt: instant(day, to, 'later') };
+    const day = today + ahead * dayMs;
+    if (!days.includes(new Date(day).getUTCDay() || 7)) continue;
+    const instants = (minutes: number) => instantsOf(zone, day + minutes * 60_000);
+    const opening = { opensAt: instants(from).first, closesAt: instants(to).last };
     if (opening.closesAt > Math.max(at, opening.opensAt)) return opening;
   }
   return undefined;
@@ -121,7 +116,5 @@ export function hasMissed(windows: Windows, count: number, from: number, to: num
 
 /** `2027-01-08 22:00 Europe/Berlin`, in the zone of this machine. */
 export function openingText(at: number | null): string {
-  if (at === null) return 'it knows its time zone';
-  const time = Temporal.Instant.fromEpochMilliseconds(Math.floor(at)).toZonedDateTimeISO(Temporal.Now.timeZoneId());
-  return `${time.toPlainDate()} ${time.toPlainTime().toString({ smallestUnit: 'minute' })} ${time.timeZoneId}`;
+  return at === null ? 'it knows its time zone' : `${localTimeAt(at).time.slice(0, -3)} ${localZoneAt(at)}`;
 }

@@ -49,12 +49,30 @@ test('a certificate passes only within its time, in any time zone', async (t) =>
   const [authority, signer] = [newSigner(), newSigner()];
   signer.certify(authority, '-130m:-110m');
   const [signed, signers] = [{ rules, signature: signer.sign(rules) }, fileOf(authority.line('cert-authority'))];
-  // On any day, it is summer in one of these zones.
-  for (const zone of ['Australia/Adelaide', 'America/St_Johns', 'Europe/Berlin', 'Asia/Tokyo', 'UTC']) {
+  // On any day, it is summer in one of the first zones. Node has no name for the last ones.
+  for (const zone of ['Australia/Adelaide', 'America/St_Johns', 'Europe/Berlin', 'UTC', '', ':', 'EST5', 'No/Zone']) {
     process.env['TZ'] = zone;
     await verifySignature(signed, signers, Date.now() - 2 * hourMs);
     for (const at of [undefined, Date.now() - 4 * hourMs])
       await t.throwsAsync(verifySignature(signed, signers, at), { code: 'check-failed' }, zone);
+  }
+});
+
+test("the times of a signer are local times, also if the machine's zone has no name", async (t) => {
+  const signer = newSigner();
+  const [signed, signers] = [
+    { rules, signature: signer.sign(rules) },
+    fileOf(signer.line('valid-before="202001011200"')),
+  ];
+  for (const [zone, ends] of [
+    ['', '12:00'],
+    ['EST5', '17:00'],
+    ['Asia/Kolkata', '06:30'],
+  ]) {
+    process.env['TZ'] = zone;
+    const end = Date.parse(`2020-01-01T${ends}Z`);
+    await verifySignature(signed, signers, end - 60_000);
+    await t.throwsAsync(verifySignature(signed, signers, end + 60_000), { code: 'check-failed' }, zone);
   }
 });
 
