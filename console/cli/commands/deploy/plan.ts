@@ -128,7 +128,7 @@ export const deployPlanCommand = defineFolderCommand({
     'Three hosts': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh root',
     'The third host has a new address': 'quorate deploy plan --move --hosts 10.0.0.1,10.0.0.2,10.0.1.3 --ssh root',
     'In Kubernetes':
-      'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.13.0',
+      'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.14.0',
     'New bundles, before the certificates expire': 'quorate deploy plan',
   },
   run: (context, given) => planDeployment(context, { ...given, planOf: (stored) => planOf(stored, given) }),

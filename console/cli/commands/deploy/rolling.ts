@@ -57,8 +57,8 @@ const upgradeCommand = defineFolderCommand({
     }),
   },
   examples: {
-    'Run the checks': 'quorate deploy upgrade quorate-0.13.0.tgz --ssh root --dry-run',
-    'Upgrade all hosts': 'quorate deploy upgrade quorate-0.13.0.tgz --ssh root',
+    'Run the checks': 'quorate deploy upgrade quorate-0.14.0.tgz --ssh root --dry-run',
+    'Upgrade all hosts': 'quorate deploy upgrade quorate-0.14.0.tgz --ssh root',
   },
   async run(context, given) {
     const { readPackageFile } = await import('../../../deploy/remote/package-file.js');
