@@ -42,8 +42,8 @@ export function aimedText(text: string, aim: Aim | undefined): string {
 }
 
 /**
- * As in "run `quorate check nats` on its host". The text is read because a remedy is one string, also in the answers of
- * 0.12.0 and in the stored records of operations. A field could therefore not replace this function.
+ * As in "run `quorate check nats` on its host". The text is read because a remedy is one string, in the answers of
+ * controllers and in the stored records of operations. A field could therefore not replace this function.
  */
 export const isForAnotherHost = (textAfterCommand: string): boolean => textAfterCommand.startsWith('` on ');
 

@@ -195,8 +195,8 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
 
 /**
  * The operands of the `undo` command for a rejected entity. As in the history, a change is identified by the last write of its
- * command. If the command has changed other entities too, `KIND/ID` follows. A 0.12.0 leader sends only the position of the
- * single write.
+ * command. If the command has changed other entities too, `KIND/ID` follows. The leader sends no `command` for other kinds
+ * than configs and routers.
  */
 export function undoOperands(
   { kind, id }: { readonly kind: string; readonly id: string },

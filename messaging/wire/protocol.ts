@@ -16,9 +16,9 @@ export const supportedVersions: VersionRange = { min: 1, max: 15 };
  * The oldest protocol version that a member accepts of other members, and a command of a controller. It is not
  * `supportedVersions.min`, because routers of every version are served, and most messages carry version 1.
  */
-export const peerVersionMin = 14;
+export const peerVersionMin = 15;
 /** The first release that speaks {@link peerVersionMin}. */
-export const peerReleaseMin = '0.12.0';
+export const peerReleaseMin = '0.13.0';
 
 /**
  * The range that a member offers to other members. A process that {@link protocolMaxVariable} limits to an earlier

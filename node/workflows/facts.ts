@@ -126,7 +126,7 @@ export interface RestoreFacts {
         /** The online routers that would run something else. */
         readonly routers?: AffectedRouters;
         /** Present if the file has stored files: whether the gate is raised, and the routers that could not fetch theirs. */
-        readonly contents?: { readonly isEnabled: boolean; readonly plainOnly: readonly string[] };
+        readonly contents?: { readonly plainOnly: readonly string[] };
       };
   readonly members: readonly RestoreMember[];
 }

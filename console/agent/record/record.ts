@@ -67,7 +67,7 @@ const recordSchema = z.object({
   folder: z
     .object({
       held: z.array(z.string()),
-      /** The paths whose originals are not restored. Only 0.12.0 needs this list, because the sets record that since 0.13.0. */
+      /** The paths whose originals are not restored. It is now written empty, because the sets record that. */
       settled: z.array(z.string()),
       made: z.array(z.string()),
     })
@@ -109,9 +109,7 @@ function fromStored({
 }
 
 function toStored({ held, made, ...record }: RuleRecord): StoredRecord {
-  const loaded = record.sets[record.loaded ?? ''];
-  const settled = Object.keys(record.originals).filter((path) => loaded?.revision && loaded.files[path] === null);
-  return { ...record, folder: { held: [...held], settled, made: [...made] } };
+  return { ...record, folder: { held: [...held], settled: [], made: [...made] } };
 }
 
 export async function readRecord(folder: string, paths: readonly string[]): Promise<RuleRecord> {

@@ -100,8 +100,8 @@ export async function prepareFiles(
   );
   const specs = [...described, ...configs].filter((config) => referencesOf(config).length > 0).map(({ spec }) => spec);
   if (specs.length === 0) return undefined;
-  if (held.status.gates.includes('contents')) await loadFiles(client, specs);
-  return readPlainReaders(client, held.status);
+  await loadFiles(client, specs);
+  return readPlainReaders(client);
 }
 
 /**
@@ -112,7 +112,6 @@ function planForReaders(
   plan: (options: Pick<PlanOptions, 'plainReadersOf'>) => ApplyPlan,
   readers: PlainReaders | undefined,
 ): ApplyPlan {
-  if (readers?.isEnabled === false) return plan({ plainReadersOf: () => [] });
   const first = plan({});
   const byId = readers && readersByConfig(first.after, readers);
   const configs = first.after.filter((entity) => byId?.has(entity.id) && referencesOf(entity).length > 0);

@@ -4,32 +4,25 @@ import { needsPlainData, plainReaderRemedy, readersText } from '../../../messagi
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { NodeStatus } from '../../../messaging/wire/schemas/status.js';
 import { allOfKind, allRouters } from '../../client/read-routers.js';
 import { plainFormOf } from '../../contents/stored-form.js';
 
-export interface PlainReaders {
-  /** False until every controller can store files. */
-  readonly isEnabled: boolean;
-  /** The routers that cannot fetch contents. */
-  readonly routers: ReadonlySet<string>;
-}
+/** The ids of the routers that cannot fetch contents. */
+export type PlainReaders = ReadonlySet<string>;
 
-export async function readPlainReaders(client: ApiClient, { gates }: Pick<NodeStatus, 'gates'>): Promise<PlainReaders> {
-  const isEnabled = gates.includes('contents');
-  const routers = isEnabled ? await allRouters(client) : [];
-  return { isEnabled, routers: new Set(routers.flatMap(({ id, plainOnly }) => (plainOnly ? id : []))) };
+export async function readPlainReaders(client: ApiClient): Promise<PlainReaders> {
+  return new Set((await allRouters(client)).flatMap(({ id, plainOnly }) => (plainOnly ? id : [])));
 }
 
 /** Reads the routers and services that may need plain data, for a command that does not read the whole model. */
-export async function possibleReaders(client: ApiClient, { routers }: PlainReaders): Promise<readonly Entity[]> {
+export async function possibleReaders(client: ApiClient, routers: PlainReaders): Promise<readonly Entity[]> {
   return [...(routers.size > 0 ? await allOfKind(client, 'router') : []), ...(await allOfKind(client, 'service'))];
 }
 
 /** The readers that need plain data, by the ids of their configs. */
 export function readersByConfig(
   model: readonly Entity[],
-  { routers }: PlainReaders,
+  routers: PlainReaders,
 ): ReadonlyMap<string, readonly Entity[]> {
   const uses = model
     .filter((entity) => needsPlainData(entity, (id) => routers.has(id)))
@@ -39,18 +32,11 @@ export function readersByConfig(
 
 /**
  * Converts the data to plain data for these readers, with a warning if the conversion loses anything.
- * @param readers empty if plain data is needed because the controllers have not enabled stored files
  * @throws QuorateError `unsupported-version`
  */
 export function forPlainReaders(config: string, data: unknown, readers: readonly Entity[]) {
-  const cause =
-    readers.length > 0
-      ? `${readersText(readers)} can use only plain data`
-      : 'the controllers have not enabled stored files';
-  const remedy =
-    readers.length > 0
-      ? plainReaderRemedy(readers)
-      : 'Upgrade all controllers to 0.13.0 or later, and finalize the upgrade.';
+  const cause = `${readersText(readers)} can use only plain data`;
+  const remedy = plainReaderRemedy(readers);
   const plain = plainFormOf(data);
   if (plain.problem !== undefined)
     throw new QuorateError(

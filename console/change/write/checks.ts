@@ -116,9 +116,9 @@ function largeData({ change, delivery: { staged }, author }: Facts): Findings {
  * Refuses to give a stored file to a reader that cannot fetch it. The leader would refuse only after part of the change was
  * written.
  */
-async function plainReaders({ state: { client, leader }, change: { steps, before, after } }: Facts): Promise<Findings> {
+async function plainReaders({ state: { client }, change: { steps, before, after } }: Facts): Promise<Findings> {
   if (steps.length === 0 || !after.some((entity) => referencesOf(entity).length > 0)) return [];
-  const { routers } = await readPlainReaders(client, leader);
+  const routers = await readPlainReaders(client);
   return [plainReaderRefusal(before, after, (id) => routers.has(id)) ?? []].flat();
 }
 

@@ -22,7 +22,7 @@ export class Settler {
   /** The config types that were read, and those that the command creates, by name. */
   readonly #types: Map<unknown, Pick<Entity, 'name' | 'spec'> | undefined>;
   #rules: EntityRules | undefined;
-  #readers: Promise<{ isEnabled: boolean; byConfig: ReadonlyMap<string, readonly Entity[]> }> | undefined;
+  #readers: Promise<ReadonlyMap<string, readonly Entity[]>> | undefined;
 
   constructor(
     out: Pick<Output, 'warn'>,
@@ -56,8 +56,7 @@ export class Settler {
     const data = withReferences(given, held?.spec['data']);
     if (!hasReferences(data)) return asHeld(data, held?.spec['data']);
     this.#readers ??= this.#readReaders();
-    const { isEnabled, byConfig } = await this.#readers;
-    const readers = isEnabled ? byConfig.get(held?.id ?? '') : [];
+    const readers = (await this.#readers).get(held?.id ?? '');
     if (readers === undefined) return asHeld(data, held?.spec['data']);
     const plain = forPlainReaders(held?.name ?? name, data, readers);
     for (const warning of plain.warnings) this.#out.warn(clean(warning));
@@ -65,11 +64,8 @@ export class Settler {
   }
 
   async #readReaders() {
-    const readers = await readPlainReaders(
-      this.#client,
-      await this.#client.request('status.get', {}, { node: 'leader' }),
-    );
-    return { ...readers, byConfig: readersByConfig(await possibleReaders(this.#client, readers), readers) };
+    const routers = await readPlainReaders(this.#client);
+    return readersByConfig(await possibleReaders(this.#client, routers), routers);
   }
 
   async #settleValues<Document extends Unsettled>(document: Document, held: Entity | undefined): Promise<Document> {

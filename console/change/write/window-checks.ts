@@ -19,14 +19,10 @@ export async function windowFindings(facts: Facts): Promise<Findings> {
   return (await Promise.all(checks.map((check) => check(facts)))).flat();
 }
 
-/**
- * Refuses a window that the cluster or the router does not support. The leader would refuse only after part of the change was
- * written.
- */
-async function newWindows({ state: { client, leader }, intent }: Facts): Promise<Findings> {
+/** Refuses a window that the router does not support. The leader would refuse only after part of the change was written. */
+async function newWindows({ state: { client }, intent }: Facts): Promise<Findings> {
   const ids = new Set(intent.writes.filter(hasWindow).map(({ id }) => id));
   if (ids.size === 0) return [];
-  if (!leader.gates.includes('windows')) return [new QuorateError('gate-closed', 'windows are not enabled yet')];
   const suspects = (await allRouters(client)).filter((view) => ids.has(view.id) && ignoresWindow(view));
   const held = routersById(suspects.length > 0 ? await allOfKind(client, 'router') : []);
   const ignoring = suspects.flatMap(({ id }) => (windowsOf(held.get(id)) ? [] : id));

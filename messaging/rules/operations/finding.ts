@@ -29,6 +29,6 @@ export const withVariant = (variant: string, finding: Finding): LocalFinding => 
 
 export const variantOf = (finding: LocalFinding): string | undefined => finding[variantKey];
 
-/** Sets the variant of a finding about a running operation. A leader of 0.12.0 names that operation only in the remedy. */
+/** Sets the variant of a finding about a running operation. */
 export const fromLeader = (finding: Finding): Finding =>
-  finding.check === 'no-operation-running' ? withVariant(finding.operation ?? finding.remedy, finding) : finding;
+  finding.operation === undefined ? finding : withVariant(finding.operation, finding);

@@ -65,8 +65,8 @@ export function unhealthyOf(
 }
 
 /**
- * Whether a rejection means that the router holds lost data, which a retry cannot change. This compares the reason, because a
- * leader of 0.12.0 would drop any new field.
+ * Whether a rejection means that the router holds lost data, which a retry cannot change. This compares the reason, because
+ * routers send nothing else.
  */
 export const isHeld = ({ reason }: { readonly reason?: string | undefined }): boolean => reason === heldReason;
 export const heldRemedy = 'Take or discard the lost data, as the alarm history-lost in `quorate status` says.';

@@ -269,9 +269,9 @@ export type RolloutView = z.infer<typeof rolloutViewSchema>;
 
 /** An unfinished rollout, in the leader's status. */
 export const rolloutSummarySchema = z.object({
-  /** A leader before 0.13.0 gives neither the id nor the name, which the commands of `quorate rollout` take. */
-  id: z.string().optional(),
-  name: z.string().optional(),
+  /** The commands of `quorate rollout` take the id or the name. */
+  id: z.string(),
+  name: z.string(),
   title: z.string(),
   startedBy: z.string(),
   undoing: z.boolean(),

@@ -280,8 +280,9 @@ export const nodeStatusSchema = z.object({
       })
       .optional(),
   }),
-  /** The oldest unfinished rollout, and all of them. Only the leader reports them. */
-  rollout: rolloutSummarySchema.optional(),
+  /** The oldest unfinished rollout. A leader before 0.13.0 gives neither its id nor its name. */
+  rollout: rolloutSummarySchema.partial({ id: true, name: true }).optional(),
+  /** The unfinished rollouts, oldest first. Only the leader reports them. */
   rollouts: z.array(rolloutSummarySchema).optional(),
   /** The outcome of the last staged rollout, until the next one starts. Only the leader reports it. */
   lastRollout: endedRolloutSchema.optional(),
@@ -340,8 +341,6 @@ export const nodeStatusSchema = z.object({
 export type NodeStatus = z.infer<typeof nodeStatusSchema>;
 
 /** The unfinished rollouts, oldest first. */
-export function rolloutsOf(
-  status: Pick<NodeStatus, 'rollout' | 'rollouts'> | null | undefined,
-): readonly RolloutSummary[] {
-  return status?.rollouts ?? [status?.rollout ?? []].flat();
+export function rolloutsOf(status: Pick<NodeStatus, 'rollouts'> | null | undefined): readonly RolloutSummary[] {
+  return status?.rollouts ?? [];
 }

@@ -4,11 +4,11 @@ import { referencesOf } from '../../../messaging/contents/references.js';
 import { needsPlainData, plainReaderRefusal } from '../../../messaging/rules/model/plain-readers.js';
 import { ignoredWindowError } from '../../../messaging/rules/rollout/windows.js';
 import { afterWrites, type PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
-import { QuorateError } from '../../../messaging/wire/errors.js';
+import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../messaging/wire/kinds/config.js';
 import { windowsOf } from '../../../messaging/wire/kinds/window.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
-import { type EntityCommand, isGateRaised, type ModelStore, pendingWriteOf, subjectOf } from '../../model/index.js';
+import { type EntityCommand, type ModelStore, pendingWriteOf, subjectOf } from '../../model/index.js';
 
 export interface RouterAbilities {
   /** Whether the router has connected with a version that cannot fetch contents. */
@@ -36,16 +36,8 @@ export class ReferenceGuard {
    */
   refusalOf(given: readonly PendingWrite[], sparesRefused = false): QuorateError | null {
     const model = this.#model;
-    const referring = given.find(hasReferences);
-    if (referring !== undefined && !isGateRaised(model, 'contents'))
-      return new QuorateError(
-        'gate-closed',
-        `the config ${referring.id} refers to stored files, which are not enabled yet`,
-      );
     const routers = this.#routers();
     const windowed = given.filter(({ kind, patch }) => kind === 'router' && patch.spec?.['window'] != null);
-    if (windowed.length > 0 && !isGateRaised(model, 'windows'))
-      return new QuorateError('gate-closed', 'windows are not enabled yet');
     const ignoring = windowed.filter(({ id }) => routers.ignoresWindow(id) && !windowsOf(model.get('router', id)));
     if (ignoring.length > 0 && !sparesRefused) return ignoredWindowError(ignoring.map(({ id }) => id));
     const isPlainOnly = (id: string) => routers.isPlainOnly(id) && !(sparesRefused && routers.isRefused(id));
@@ -56,7 +48,7 @@ export class ReferenceGuard {
     const readersOf = (writes: readonly PendingWrite[]) =>
       writes.flatMap(usersOf).filter((each) => needsPlainData(each, isPlainOnly));
     const assigning = this.#inFlight.values().filter((write) => write.kind !== 'config');
-    const readers = [...readersOf(given), ...(referring === undefined ? [] : readersOf([...assigning]))];
+    const readers = [...readersOf(given), ...(given.some(hasReferences) ? readersOf([...assigning]) : [])];
     if (readers.length === 0) return null;
     const writes = [...this.#inFlight, ...given];
     const held = [...new Map(readers.map((each) => [entityKey(each), each])).values()].flatMap(

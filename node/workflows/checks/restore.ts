@@ -92,8 +92,7 @@ export const contentsUnderstood: Check = {
     'Upgrade them to 0.13.0 or later. Or use `quorate apply -f FILE --prune`, which stores plain data for those that need it.',
   answer: withFile(({ contents }) => {
     if (contents === undefined) return ok('no config in the file has stored files');
-    const { isEnabled, plainOnly } = contents;
-    if (!isEnabled) return fail('the file has stored files, which the controllers have not enabled yet');
+    const { plainOnly } = contents;
     return plainOnly.length === 0
       ? ok('every known router can fetch the stored files of its configs')
       : fail(

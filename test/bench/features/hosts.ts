@@ -28,8 +28,7 @@ async function deployRelease(machines: Machines, operator: Machine, { sites, see
   for (const address of firstHosts) await machines.at(address);
   await operator.succeed(`quorate deploy plan --cluster production --hosts ${firstHosts} --ssh root`);
   writeTree(operator.pathOf('fleet'), drawnFleet(seededRandom(seed), sites));
-  // The agent's folder of a large fleet exceeds the limits of release 0.12.0.
-  await operator.succeed('rm fleet/agent.yaml && quorate apply -f fleet --stages none --wait=false --yes');
+  await operator.succeed('quorate apply -f fleet --stages none --wait=false --yes');
   await writeWithDependencies(await pack(), operator.pathOf(packageFile));
   await operator.succeed(installCurrent);
   await addSiteKeys(new AuthStore(operator.pathOf('quorate-auth')), sites);

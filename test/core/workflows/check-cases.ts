@@ -514,9 +514,8 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'contents-understood': [
     ['ok', restore, {}, /no config in the file has stored files/],
-    ['ok', restore, file({ ...healthyFile(), contents: { isEnabled: true, plainOnly: [] } }), /can fetch/],
-    ['fail', restore, file({ ...healthyFile(), contents: { isEnabled: false, plainOnly: [] } }), /not enabled/],
-    ['fail', restore, file({ ...healthyFile(), contents: { isEnabled: true, plainOnly: ['old'] } }), /\(old\)/],
+    ['ok', restore, file({ ...healthyFile(), contents: { plainOnly: [] } }), /can fetch/],
+    ['fail', restore, file({ ...healthyFile(), contents: { plainOnly: ['old'] } }), /\(old\)/],
   ],
   'members-disk-space': [
     ['ok', restore, {}, /have enough disk space/],
@@ -544,7 +543,18 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
       {
         ...file({ ...healthyFile(), differences: [] }),
         ...heardOnly('a', {
-          rollout: { title: 'config web', startedBy: 'alice', undoing: false, stage: 1, stages: 2, driven: true },
+          rollouts: [
+            {
+              id: 'r',
+              name: 'web',
+              title: 'config web',
+              startedBy: 'alice',
+              undoing: false,
+              stage: 1,
+              stages: 2,
+              driven: true,
+            },
+          ],
         }),
       },
       /the same entities.*the running rollout of config web ends/,

@@ -20,8 +20,8 @@ const sample = statusOf('n1');
 const idsOf = (controllers: readonly Controller[]) => controllers.map(({ id }) => id);
 const releaseOf = ({ fault }: Controller) =>
   fault === 'older'
-    ? { version: '0.11.0', protocol: { min: 1, max: 13 } }
-    : { version: '0.12.0', protocol: supportedVersions };
+    ? { version: '0.12.0', protocol: { min: 1, max: 14 } }
+    : { version: '0.13.0', protocol: supportedVersions };
 
 export function alarmOf(id: string, fault: 'full' | 'lost files'): NodeStatus['alarms'][number] {
   return fault === 'full'

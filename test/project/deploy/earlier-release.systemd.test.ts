@@ -1,4 +1,4 @@
-/** Takes three hosts of a release before 0.12.0 along both ways of docs/guides/upgrades.md, with real sshd, npm and systemd. */
+/** Takes three hosts of a release before 0.13.0 along both ways of docs/guides/upgrades.md, with real sshd, npm and systemd. */
 import test, { type ExecutionContext } from 'ava';
 import { softwareVersion } from '../../../messaging/version.js';
 import { peerReleaseMin } from '../../../messaging/wire/protocol.js';
@@ -9,7 +9,7 @@ import { sshRefused } from '../hosts/sshd.js';
 import { pack } from '../package/installed.js';
 import { commits } from '../released/sources.js';
 
-const earlier = '0.11.0';
+const earlier = '0.12.0';
 const refused = machinesRefused('systemd') ?? sshRefused() ?? releaseRefused(commits[earlier]);
 const way = (title: string, run: (t: ExecutionContext) => Promise<void>) =>
   refused === null ? test.serial(title, run) : test.serial.skip(`${title} (${refused})`, run);
@@ -17,7 +17,7 @@ const addresses = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const fileOf = (version: string): string => `quorate-${version}.tgz`;
 const install = (version: string): string => `npm install --global ./${fileOf(version)}`;
 const upgradeTo = (version: string): string => `quorate deploy upgrade ${fileOf(version)} --ssh root --yes`;
-const bothWays = /version 0\.11\.0[\s\S]*through\s0\.12\.0[\s\S]*all\scontrollers\sstopped/;
+const bothWays = /version 0\.12\.0[\s\S]*through\s0\.13\.0[\s\S]*all\scontrollers\sstopped/;
 
 /** Deploys three hosts and a router with the earlier release, and writes one service. */
 async function deployEarlier(t: ExecutionContext) {
@@ -81,10 +81,10 @@ way('a restart of one host at a time is refused, and the direct way keeps the mo
   await operator.succeed(install(earlier));
   await follow('Directly');
   await hasArrived();
-  await refuses(upgradeTo(earlier), /the package has version 0\.11\.0/);
+  await refuses(upgradeTo(earlier), /the package has version 0\.12\.0/);
 });
 
-way('the way through 0.12.0 needs that upgrade to be final', async (t) => {
+way('the way through 0.13.0 needs that upgrade to be final', async (t) => {
   const { operator, refuses, follow, hasArrived } = await deployEarlier(t);
   await writeWithDependencies(await packRelease(commits[peerReleaseMin]), operator.pathOf(fileOf(peerReleaseMin)));
   await operator.succeed(`${install(peerReleaseMin)} && ${upgradeTo(peerReleaseMin)} --no-finalize`);
@@ -92,7 +92,7 @@ way('the way through 0.12.0 needs that upgrade to be final', async (t) => {
   await refuses(upgradeTo(softwareVersion), /not final[\s\S]*`quorate deploy finalize --ssh root`/);
   // The rollback of such an upgrade needs no supported version.
   await operator.succeed('quorate deploy rollback --ssh root --yes');
-  await follow('Through 0.12.0');
+  await follow('Through 0.13.0');
   await operator.succeed(install(softwareVersion));
   await follow('Upgrade');
   await hasArrived();

@@ -21,7 +21,7 @@ const refused =
 const pages = ['deployment', 'changing-hosts', 'upgrades', 'certificates', 'monitoring', 'snapshots'];
 /** upgrade.systemd.test.ts runs the blocks of "Upgrade". */
 /** upgrade.systemd.test.ts and earlier-release.systemd.test.ts follow these sections. */
-const ofUpgrades = ['Upgrade', 'Through 0.12.0', 'Directly'];
+const ofUpgrades = ['Upgrade', 'Through 0.13.0', 'Directly'];
 const unread = new Set(
   pages.flatMap((page) => blocksOf(`${page}.md`)).filter(({ heading }) => !ofUpgrades.includes(heading)),
 );

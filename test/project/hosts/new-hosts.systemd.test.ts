@@ -75,7 +75,7 @@ drill('standalone', {
     await writeWithDependencies(await pack(), operator.pathOf('next.tgz'));
     const host = await scene.machines.at('10.0.0.1');
     await host.succeed(
-      `sed -i 's/"version": *"[^"]*"/"version": "0.12.0"/' /usr/local/lib/node_modules/quorate/package.json`,
+      `sed -i 's/"version": *"[^"]*"/"version": "0.13.0"/' /usr/local/lib/node_modules/quorate/package.json`,
     );
     const upgrade = 'quorate deploy upgrade next.tgz --ssh root --yes --probation 2s 2>&1';
     await operator.succeed(`${upgrade} --no-finalize`);

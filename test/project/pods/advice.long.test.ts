@@ -19,8 +19,8 @@ test('a plan warns unless the cluster is known to survive a failure', (t) => {
 
 test('a plan warns of pods that cannot be replaced one at a time', (t) => {
   const running = (version: string) => releaseWarnings([statusOf('n1', { version })]).join();
-  t.regex(running('0.11.0'), /n1 has version 0\.11\.0.*two ways forward/);
-  t.is(running('0.12.0'), '');
+  t.regex(running('0.12.0'), /n1 has version 0\.12\.0.*two ways forward/);
+  t.is(running('0.13.0'), '');
 });
 
 test('a volume is deleted only while there is a leader, and a pod is forced only if its node is off', (t) => {

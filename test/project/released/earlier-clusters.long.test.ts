@@ -125,15 +125,15 @@ test('a new cluster from a snapshot of 0.5.0 accepts its first change', async (t
 });
 
 test('the upgrade from the latest release is refused while a member that died before it is still listed', async (t) => {
-  const cluster = await startEarlier(t, '0.11.0', { controllers: 1 });
+  const cluster = await startEarlier(t, '0.12.0', { controllers: 1 });
   await cluster.startBlank('n2');
   await cluster.join('n2', 'learner');
   await cluster.kill('n2');
   await cluster.restart('n1', launchOf(latestRelease));
   await create(cluster, 'meanwhile');
   const quorate = quorateOn(cluster);
-  const refusal = /n2 last ran a release before 0\.12\.0.*quorate members remove n2/s;
-  t.regex((await quorate('status')).stdout, /n2 last ran a release before 0\.12\.0/);
+  const refusal = /n2 last ran a release before 0\.13\.0.*quorate members remove n2/s;
+  t.regex((await quorate('status')).stdout, /n2 last ran a release before 0\.13\.0/);
   for (const line of ['upgrade --dry-run', 'upgrade n1 --yes --detach']) t.regex((await quorate(line)).stderr, refusal);
   await cluster.remove('n2');
   await cluster.waitUntil((all) => hasBaseline(all.get('n1')?.gates ?? []), 'the baseline');
@@ -143,7 +143,7 @@ test('the upgrade from the latest release is refused while a member that died be
 });
 
 test('a member that skips the latest release is isolated, and the remedy of its alarm upgrades the cluster', async (t) => {
-  const cluster = await startEarlier(t, '0.11.0');
+  const cluster = await startEarlier(t, '0.12.0');
   const [first = ''] = await cluster.followers();
   await cluster.restart(first, today);
   const alarmOf = () =>

@@ -1,4 +1,4 @@
-/** Real sites, with the agents or the leader of 0.12.0. */
+/** Real sites, with the agents of 0.12.0. */
 import path from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { startCluster } from '../../support/cluster.js';
@@ -10,13 +10,13 @@ import { commits } from './sources.js';
 const commit = commits['0.12.0'];
 export const isRefused = releaseRefused(commit) !== null;
 
-export async function startWithOlder(t: ExecutionContext, older: 'agents' | 'leader') {
+export async function startWithOlder(t: ExecutionContext) {
   // Includes the first build of the release.
   t.timeout(900_000);
   const main = path.join(olderBuildOf(commit), 'packed', 'quorate.js');
-  const cluster = await startCluster({ controllers: 1, ...(older === 'leader' && { launch: { main } }) });
+  const cluster = await startCluster({ controllers: 1 });
   t.teardown(() => cluster.end());
-  const sites = await startSites(cluster, older === 'agents' ? main : undefined);
+  const sites = await startSites(cluster, main);
   t.teardown(sites.stop);
   return sites;
 }

@@ -1,17 +1,16 @@
-/** The reports of 0.12.0 do not say that an agent's only rule has no `health`, and its leader drops the field that does. */
+/** The reports of 0.12.0 do not say that an agent's only rule has no `health`. */
 import ava from 'ava';
 import { checkUncheckedRules } from '../../system/agent/support/unchecked-rules.js';
 import { isRefused, startWithOlder } from './older-sites.js';
 
 const test = isRefused ? ava.serial.skip : ava.serial;
 
-for (const older of ['agents', 'leader'] as const)
-  test(`rules without health are recognised with the ${older} of 0.12.0`, async (t) => {
-    await checkUncheckedRules(t, await startWithOlder(t, older));
-  });
+test('rules without health are recognised with the agents of 0.12.0', async (t) => {
+  await checkUncheckedRules(t, await startWithOlder(t));
+});
 
 test('the first config of such agents of 0.12.0 stops at its canary', async (t) => {
-  const { apply, loading } = await startWithOlder(t, 'agents');
+  const { apply, loading } = await startWithOlder(t);
   t.is((await apply('none', {}, '--stages', 'none')).code, 0);
   const { code, stdout, stderr } = await apply('harm', {}, '--bake', '1s');
   t.is(code, 1);

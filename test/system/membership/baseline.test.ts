@@ -45,7 +45,7 @@ const requests: { readonly [V in (typeof verbsBehindBaseline)[number] | 'rollout
 
 test('until an old member is removed, every change is refused with its name, and all else is served', async (t) => {
   t.timeout(180_000);
-  const cluster = await startCluster({ timing: 'shipped', launch: { env: { QUORATE_PROTOCOL_MAX: '13' } } });
+  const cluster = await startCluster({ timing: 'shipped', launch: { env: { QUORATE_PROTOCOL_MAX: '14' } } });
   t.teardown(() => cluster.end());
   const { api } = cluster;
   await Promise.all(['n1', 'n2', 'n3'].map((node) => cluster.stop(node)));
@@ -57,7 +57,7 @@ test('until an old member is removed, every change is refused with its name, and
     );
   await alarmsAre('gate-closed');
 
-  const message = /n3 last ran a release before 0\.12\.0/;
+  const message = /n3 last ran a release before 0\.13\.0/;
   for (const [verb, params] of Object.entries(requests)) {
     const asked = api.request(verb as keyof typeof requests, params);
     const { remedy } = await t.throwsAsync<QuorateError>(asked, { code: 'gate-closed', message }, verb);

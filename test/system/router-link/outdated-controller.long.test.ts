@@ -20,7 +20,7 @@ for (const scope of ['whole', 'own'] as const)
       await inSync(t, cluster, client);
       t.deepEqual(
         alarms.flatMap(({ code, message }) => (code === outdated ? message : [])),
-        max < peerVersionMin ? ['the controller n1 is older than 0.12.0, which this router does not support'] : [],
+        max < peerVersionMin ? ['the controller n1 is older than 0.13.0, which this router does not support'] : [],
       );
     });
 

@@ -1,4 +1,4 @@
-/** Commands on a cluster of an earlier release, which is this build limited to protocol version 13. */
+/** Commands on a cluster of an earlier release, which is this build limited to protocol version 14. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -18,7 +18,7 @@ writeFileSync(table, 'kind,name\nservice,new\n');
 
 async function startEarlier(t: ExecutionContext, options: ClusterOptions) {
   t.timeout(180_000);
-  const cluster = await startCluster({ ...options, launch: { env: { QUORATE_PROTOCOL_MAX: '13' } } });
+  const cluster = await startCluster({ ...options, launch: { env: { QUORATE_PROTOCOL_MAX: '14' } } });
   t.teardown(() => cluster.end());
   return { cluster, quorate: quorateOn(cluster) };
 }
@@ -45,8 +45,8 @@ for (const [what, options] of [
       t.not(code, 0, line);
       const { error } = JSON.parse(stderr);
       t.is(error.code, 'unsupported-version', line);
-      t.true(error.message.startsWith(`n1 runs version ${softwareVersion} (protocol 13)`), line);
-      t.regex(error.remedy, /one at a time to 0\.12\.0.*stop all controllers/, line);
+      t.true(error.message.startsWith(`n1 runs version ${softwareVersion} (protocol 14)`), line);
+      t.regex(error.remedy, /one at a time to 0\.13\.0.*stop all controllers/, line);
     }
     const saved = join(temporaryDirectory('saved'), 'saved.snapshot');
     for (const line of ['status', 'members', 'operations', `snapshot save ${saved}`, 'snapshot list'])
@@ -63,7 +63,7 @@ test.serial('the console names an earlier leader where it would show the model',
   const terminal = await consoleOn(cluster);
   t.teardown(() => terminal.kill());
   await command(terminal, 'services');
-  t.regex(await terminal.waitForText('(protocol 13)', waitMs), /needs 0\.12\.0/);
+  t.regex(await terminal.waitForText('(protocol 14)', waitMs), /needs 0\.13\.0/);
 });
 
 test.serial('a write to a supported leader is still one request', async (t) => {
@@ -93,7 +93,7 @@ test.serial('before the baseline is raised, a dry run and a question get the ref
   const { cluster, quorate } = await startEarlier(t, { timing: 'shipped' });
   await Promise.all(['n1', 'n2', 'n3'].map((node) => cluster.stop(node)));
   await Promise.all(['n1', 'n2'].map((node) => cluster.restart(node, {})));
-  const refusal = /n3 last ran a release before 0\.12\.0.*quorate members remove n3/s;
+  const refusal = /n3 last ran a release before 0\.13\.0.*quorate members remove n3/s;
   await eventually(async () => refusal.test((await quorate('model create service --name new')).stderr), {
     what: 'the leader to name n3',
   });

@@ -14,21 +14,23 @@ export interface UnfinishedRollout
   extends Required<Pick<RolloutView, 'details'>>,
     Pick<RolloutView, 'stalled' | 'progress' | 'driven'> {
   readonly rollout: StagedRollout;
-  /** The writes of the rollout's plan; absent if the leader does not return the plan. */
-  readonly writes?: readonly PlannedWrite[] | undefined;
+  /** The writes of the rollout's plan. */
+  readonly writes: readonly PlannedWrite[];
 }
 
 /** Requests only the rollouts that the leader's status shows. */
 export async function unfinishedRollouts(client: ApiClient, leader: NodeStatus): Promise<readonly UnfinishedRollout[]> {
   const all: UnfinishedRollout[] = [];
   for (const { id } of rolloutsOf(leader)) {
-    const writes = id === undefined ? undefined : await plannedWrites(client, id);
+    const writes = await plannedWrites(client, id);
     const { rollout, details, ...view } = await client.request('rollout.get', { id, details: true });
-    if (rollout !== null && details !== undefined) all.push({ ...view, rollout, details, writes });
+    if (rollout !== null && details !== undefined && writes !== undefined)
+      all.push({ ...view, rollout, details, writes });
   }
   return all;
 }
 
+/** Undefined if the rollout has ended. */
 async function plannedWrites(client: ApiClient, id: string): Promise<readonly PlannedWrite[] | undefined> {
   const { plan } = await client.request('rollout.plan', { id });
   if (plan === null || !('contents' in plan)) return plan?.writes;
@@ -48,12 +50,10 @@ async function plannedWrites(client: ApiClient, id: string): Promise<readonly Pl
 export async function chosenRollout(client: ApiClient, name: string | undefined): Promise<RolloutView> {
   const leader = await client.request('status.get', {}, { node: 'leader' });
   const all = rolloutsOf(leader);
-  const named = (each: { readonly id?: string | undefined; readonly title: string }) =>
-    name === undefined || hasName({ id: '', ...each }, name);
-  const [first, second] = all.filter(named);
+  const [first, second] = all.filter((each) => name === undefined || hasName(each, name));
   const view = second ? undefined : await client.request('rollout.get', { id: first ? first.id : name, details: true });
   if (view && (view.rollout !== null || name === undefined)) return view;
-  const names = all.map((each) => `${each.name ?? each.title} (by ${each.startedBy})`).join(', ');
+  const names = all.map((each) => `${each.name} (by ${each.startedBy})`).join(', ');
   if (second !== undefined)
     throw new QuorateError('usage', `several rollouts are unfinished: ${names}`, 'Add the name of one to the command.');
   throw new QuorateError('not-found', `there is no unfinished or recent rollout ${name}`, {

@@ -142,7 +142,10 @@ export async function watchRollout(
   if (followed !== undefined) await judgeRollout(context, client, { rollout: followed, routers: undefined });
 }
 
-export async function unfinished(client: ApiClient, name: string | undefined): Promise<UnfinishedRollout> {
+export async function unfinished(
+  client: ApiClient,
+  name: string | undefined,
+): Promise<Omit<UnfinishedRollout, 'writes'>> {
   const { rollout, details, progress, driven } = await chosenRollout(client, name);
   if (rollout !== null && details !== undefined) return { rollout, details, progress, driven };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;

@@ -240,7 +240,7 @@ export function printCompleted(
 export function continueRollout(
   context: Context,
   client: ApiClient,
-  { rollout, details, driven }: UnfinishedRollout,
+  { rollout, details, driven }: Pick<UnfinishedRollout, 'rollout' | 'details' | 'driven'>,
   settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);

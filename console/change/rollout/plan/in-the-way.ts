@@ -1,12 +1,7 @@
 /** Finds the unfinished rollout that conflicts with a change, by the same rules as the leader. Pure. */
 
 import { patchBetween } from '../../../../messaging/rules/model/patch.js';
-import {
-  type Footprint,
-  type FootprintModel,
-  footprintOf,
-  overlapOf,
-} from '../../../../messaging/rules/rollout/overlap.js';
+import { type FootprintModel, footprintOf, overlapOf } from '../../../../messaging/rules/rollout/overlap.js';
 import { overlapError, tooManyRolloutsError } from '../../../../messaging/rules/rollout/report-verdict.js';
 import type { PendingWrite } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -56,12 +51,6 @@ function modelOf(entities: readonly Entity[]): FootprintModel {
   };
 }
 
-function footprintOfRollout({ writes, details }: UnfinishedRollout, model: FootprintModel): Footprint {
-  return writes
-    ? footprintOf(writes, model)
-    : { ...footprintOf([], model), written: new Map(details.entities.map((key) => [key, true])) };
-}
-
 /** Describes an entity that the steps write and the rollout has locked; undefined if there is none. */
 export function lockConflict(unfinished: UnfinishedRollout, { steps, before }: Change): string | undefined {
   const keys = new Set(unfinished.details.entities);
@@ -74,7 +63,7 @@ export function lockConflict(unfinished: UnfinishedRollout, { steps, before }: C
   const mine = { ...footprintOf(own, model), referenced: new Set<string>(), needed: new Set<string>() };
   return overlapOf(
     mine,
-    { ...footprintOfRollout(unfinished, model), referenced: new Set(), needed: new Set() },
+    { ...footprintOf(unfinished.writes, model), referenced: new Set(), needed: new Set() },
     () => undefined,
   );
 }
@@ -88,7 +77,7 @@ export function lockRefusal(rollouts: readonly UnfinishedRollout[], change: Chan
   });
   for (const unfinished of rollouts) {
     const unstable = new Set(
-      unfinished.writes?.flatMap(({ kind, id, shared }) => (kind === 'config' && !shared ? id : [])),
+      unfinished.writes.flatMap(({ kind, id, shared }) => (kind === 'config' && !shared ? id : [])),
     );
     const config = added.find((id) => unstable.has(id));
     const shared = lockConflict(unfinished, change) ?? (config && `the config ${config}`);
@@ -102,24 +91,20 @@ export function sharedPart(unfinished: UnfinishedRollout, { steps, before }: Cha
   const model = modelOf(before);
   return overlapOf(
     footprintOf(steps.map(plannedWriteOf), model),
-    footprintOfRollout(unfinished, model),
+    footprintOf(unfinished.writes, model),
     fleetOf(routers).appliedOf,
   );
 }
 
-/**
- * Returns the error if the unfinished rollouts prevent the start of a rollout for these steps.
- * @param isParallel whether the gate `parallel-rollouts` is raised
- */
+/** Returns the error if the unfinished rollouts prevent the start of a rollout for these steps. */
 export function startRefusal(
   rollouts: readonly UnfinishedRollout[],
   change: Change,
   routers: readonly RouterView[],
-  isParallel: boolean,
 ): QuorateError | null {
   for (const unfinished of rollouts) {
-    const shared = isParallel ? sharedPart(unfinished, change, routers) : undefined;
-    if (shared !== undefined || !isParallel) return overlapError(unfinished.rollout, shared);
+    const shared = sharedPart(unfinished, change, routers);
+    if (shared !== undefined) return overlapError(unfinished.rollout, shared);
   }
   return rollouts.length >= unfinishedMax ? tooManyRolloutsError() : null;
 }

@@ -47,7 +47,7 @@ export function compareWithRollout(
   unfinished: UnfinishedRollout,
   { held, after, described, isOwnConfig }: WantedModel,
 ): RolloutComparison {
-  const { rollout, details, writes = [] } = unfinished;
+  const { rollout, details, writes } = unfinished;
   const keys = new Set(details.entities);
   const locked = (model: readonly Entity[]) => model.filter((each) => keys.has(entityKey(each))).map(withoutStagedData);
   const [now, wanted, target] = [locked(held), locked(after), afterWrites(locked(held), writes)].map(byKey);

@@ -149,7 +149,7 @@ export async function planDelivery(
     return withLoss(await planAtOnce(state, change, options));
 
   const routers = withDisabledRefused(await expectedRouters(client, change), change);
-  const blocked = startRefusal(unfinished, change, routers, state.leader.gates.includes('parallel-rollouts'));
+  const blocked = startRefusal(unfinished, change, routers);
   const tested = new Set(
     unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
   );
@@ -161,7 +161,6 @@ export async function planDelivery(
     policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
     cutOff,
     retry: options.retry === true,
-    lacksContents: !state.leader.gates.includes('contents'),
   };
   const isWanted = isFlexible
     ? hasRouterToTestOn(fleet)

@@ -31,12 +31,7 @@ import { configIdsOf, typeOfConfig } from '../../../../messaging/wire/kinds/conf
 import { findKind } from '../../../../messaging/wire/kinds/index.js';
 import { entityKey, nameKey } from '../../../../messaging/wire/model/entity-key.js';
 import { ModelGraph } from '../../../../messaging/wire/model/graph.js';
-import {
-  type FailedChange,
-  inlinePlanBytesMax,
-  type PlannedWrite,
-  type RolloutPlan,
-} from '../../../../messaging/wire/schemas/stages.js';
+import type { FailedChange, PlannedWrite, RolloutPlan } from '../../../../messaging/wire/schemas/stages.js';
 import type { Step } from '../../reconcile/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
 import { ruleTrialsIn } from './delivered-rules.js';
@@ -60,8 +55,6 @@ export interface Replacement {
 }
 
 export interface StageInput extends FleetChange {
-  /** Set until the cluster can store a plan as contents. */
-  readonly lacksContents?: boolean;
   readonly steps: readonly Step[];
   /** The routers that their own step leaves without any service. */
   readonly cutOff?: readonly string[];
@@ -166,7 +159,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
-  refuseTooLarge(plan, input, withoutStages);
+  refuseTooLarge(plan, withoutStages);
   const early = new Set(stages.slice(0, -1).flat());
   const isUnstaged = ({ placement, concerned }: Placed): boolean =>
     placement.type === 'shared'
@@ -366,16 +359,7 @@ function emptySelectorError(selector: string, isFirst: boolean): QuorateError {
   });
 }
 
-function refuseTooLarge(plan: RolloutPlan, { lacksContents }: StageInput, withoutStages: string): void {
-  const [bytesMax, remedy] = lacksContents
-    ? [
-        inlinePlanBytesMax,
-        'Upgrade all controllers to 0.13.0 or later and finalize the upgrade, or apply the changed entities in several commands, without --prune.',
-      ]
-    : [planBytesMax, largePlanRemedy];
-  refuseLargePlan(
-    jsonBytes(plan),
-    bytesMax,
-    `${remedy} To give the change to all routers at once, add ${withoutStages}.`,
-  );
+function refuseTooLarge(plan: RolloutPlan, withoutStages: string): void {
+  const remedy = `${largePlanRemedy} To give the change to all routers at once, add ${withoutStages}.`;
+  refuseLargePlan(jsonBytes(plan), planBytesMax, remedy);
 }

@@ -149,8 +149,6 @@ export const modelDiffCommand = defineSessionCommand({
     await loadPastFiles(client, [found], out.json);
     const fields = fieldsOf(found);
     const missing = `the version of the ${kind} ${ref} before ${formatPosition(found.position)} ${whyNoBefore(found)}`;
-    if (found.tooLarge === true)
-      throw new QuorateError('too-large', missing, 'Upgrade the controllers to 0.13.0 or later.');
     if (fields === null)
       throw new QuorateError(
         'not-found',

@@ -71,7 +71,7 @@ function withoutStops(remedy: string, pod: Pod, isRunning: boolean): string {
 
 /**
  * Rewrites the commands of a remedy that need the directory of a stopped controller. It matches the text, because the
- * alarms of 0.12.0 have no other form. `pod-remedies.test.ts` fails if a reworded remedy no longer matches.
+ * remedies of alarms have no other form. `pod-remedies.test.ts` fails if a reworded remedy no longer matches.
  * @param isRunning whether the controller keeps running, and so keeps its directory locked
  */
 export function forPod(remedy: string, place: Place | null | undefined, isRunning: boolean): string {

@@ -5,7 +5,6 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { transferLimits } from '../../../../messaging/wire/schemas/contents.js';
 import { unlessPaused } from '../../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf } from '../../../member/callers/requests.js';
-import { isGateRaised } from '../../../model/index.js';
 import type { Context } from '../../context/index.js';
 import type { ApiHandlers } from '../dispatch.js';
 import type { Serving } from './serving.js';
@@ -35,8 +34,6 @@ export function contentVerbs({ storage, clock }: Context, { replica }: Serving) 
     },
     'content.put': (params) =>
       uploads.run(async () => {
-        if (!isGateRaised(storage.model, 'contents')) await readBarrier(replica());
-        if (!isGateRaised(storage.model, 'contents')) throw new QuorateError('gate-closed');
         const blocks = params.blocks.map((text) => Buffer.from(text, 'base64'));
         checkUpload(blocks);
         const command = { type: 'content.put', blocks, at: clock.now() } as const;

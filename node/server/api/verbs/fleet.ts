@@ -77,7 +77,7 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { policy, references, schemas, deployGuard, currentGuard, messageOf, isNow, write }: Writer,
+  { policy, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
   counter: ReportCounter,
   { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
@@ -92,7 +92,7 @@ export function rolloutVerbs(
     by: request.from,
     policy,
     overridesPolicy: policy.isOverridden(request),
-    isNow: isNow(request),
+    isNow: request.now === true,
   });
 
   const rolloutTimer = new RolloutTimer(context, () =>

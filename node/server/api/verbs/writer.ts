@@ -5,14 +5,7 @@ import { grantsAccess } from '../../../../messaging/rules/registers/key-register
 import { storedMessage } from '../../../../messaging/wire/change-message.js';
 import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import { type RequestContext, readBarrier, refusalOf } from '../../../member/callers/requests.js';
-import {
-  type ChangeRow,
-  type EntityCommand,
-  isGateRaised,
-  type Outcome,
-  type Stamp,
-  valuesSetBy,
-} from '../../../model/index.js';
+import { type ChangeRow, type EntityCommand, type Outcome, type Stamp, valuesSetBy } from '../../../model/index.js';
 import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
 import { ReferenceGuard } from '../../changes/reference-guard.js';
 import type { Context } from '../../context/index.js';
@@ -79,10 +72,6 @@ export function createWriter(context: Context, { replica, routerService, meta }:
   const messageOf = ({ message }: Pick<RequestContext, 'message'>): string | undefined =>
     message === undefined ? undefined : storedMessage(message);
 
-  /** `now` is ignored before the gate `windows`, because no router can have a window yet. */
-  const isNow = ({ now }: Pick<RequestContext, 'now'>): boolean =>
-    now === true && isGateRaised(storage.model, 'windows');
-
   const stamp = (context: RequestContext): Stamp => ({
     requestId: context.requestId,
     at: clock.now(),
@@ -90,7 +79,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     partOf: partOfStamp(context.requestId, context.partOf),
     message: messageOf(context),
     ...(policy.isOverridden(context) && { overridesPolicy: true }),
-    ...(isNow(context) && { now: true }),
+    ...(context.now === true && { now: true }),
   });
 
   return {
@@ -100,7 +89,6 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     deployGuard,
     currentGuard,
     messageOf,
-    isNow,
     stamp,
     propose,
     write,

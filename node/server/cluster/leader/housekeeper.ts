@@ -8,7 +8,7 @@
 import { contentsBytesMax } from '../../../../messaging/contents/blocks.js';
 import { unlessPaused } from '../../../member/callers/pause.js';
 import type { Replica } from '../../../member/replica.js';
-import { type Command, encodeCommand, isGateRaised, nextToFree, nextToTrim } from '../../../model/index.js';
+import { type Command, encodeCommand, GateCache, nextToFree, nextToTrim } from '../../../model/index.js';
 import type { Context } from '../../context/index.js';
 
 /** Pause between two slices, which leaves most of the time to other work. */
@@ -18,12 +18,14 @@ const alarmShare = 0.8;
 export class Housekeeper {
   readonly #context: Context;
   readonly #replica: Pick<Replica, 'propose'>;
+  readonly #gates: GateCache;
   /** Set while a slice or the pause after it is in progress. */
   #slice: { cancelPause?: () => void } | undefined;
 
   constructor(context: Context, { replica }: { readonly replica: Pick<Replica, 'propose'> }) {
     this.#context = context;
     this.#replica = replica;
+    this.#gates = new GateCache(context.storage.model);
   }
 
   /** Starts the work that is due. The leader calls this periodically. */
@@ -46,10 +48,8 @@ export class Housekeeper {
     const { storage, clock } = this.#context;
     if (nextToTrim(storage.model) !== undefined) return { type: 'noop' };
     const at = clock.now();
-    // Check the gate too: a cluster that was started from a snapshot has contents before the gate is raised.
-    return nextToFree(storage.model, at) && isGateRaised(storage.model, 'contents')
-      ? { type: 'content.collect', at }
-      : undefined;
+    // A cluster that was started from a snapshot has contents before its gates are raised.
+    return this.#gates.hasBaseline() && nextToFree(storage.model, at) ? { type: 'content.collect', at } : undefined;
   }
 
   /** Raises or clears the alarm about the limit of all contents. */

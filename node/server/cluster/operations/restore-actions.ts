@@ -6,7 +6,6 @@ import type { Position } from '../../../../messaging/wire/position.js';
 import { propose, refusalOf, requireMeta } from '../../../member/callers/requests.js';
 import { createTimeline } from '../../../member/start/timeline.js';
 import { backupAnswerSchema, restoreAnswerSchema } from '../../../member/transport/peer-messages.js';
-import { isGateRaised } from '../../../model/index.js';
 import { membersOf } from '../../../raft/index.js';
 import type { Actions, BackupAnswer, RestoreFile } from '../../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../../workflows/facts.js';
@@ -41,7 +40,6 @@ export function createRestoreActions(sources: WorkflowSources) {
     const online = (ids: readonly string[]) => ids.filter((id) => sources.routers()?.reports.presence.mayBeOnline(id));
     const routers = { changed: online(all.changed), stopped: online(all.stopped) };
     const contents = manifest.blocksSha256 && {
-      isEnabled: isGateRaised(storage.model, 'contents'),
       plainOnly: fetchers.filter((id) => sources.routers()?.reports.presence.isPlainOnly(id)),
     };
     const file = { cluster: clusterName, clusterId, position, createdAt, countByKind };

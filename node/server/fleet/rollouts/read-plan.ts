@@ -20,7 +20,6 @@ import {
   type StoredPlan,
 } from '../../../../messaging/wire/schemas/stages.js';
 import type { ModelStore } from '../../../model/index.js';
-import { isGateRaised } from '../../../model/index.js';
 
 /** @throws QuorateError `contents-missing` | `invalid-request` | `too-large` */
 export async function readStoredPlan(
@@ -46,7 +45,7 @@ export async function readStoredPlan(
 
 /** The plan of a request to start a rollout. */
 export async function givenPlan(
-  model: Pick<ModelStore, 'contents' | 'record'>,
+  model: Pick<ModelStore, 'contents'>,
   { plan, storedPlan }: { readonly plan?: RolloutPlan | undefined; readonly storedPlan?: StoredPlan | undefined },
 ): Promise<RolloutPlan> {
   if (plan !== undefined && storedPlan === undefined) {
@@ -55,6 +54,5 @@ export async function givenPlan(
   }
   if (plan !== undefined || storedPlan === undefined)
     throw new QuorateError('invalid-request', 'rollout.start: needs either `plan` or `storedPlan`');
-  if (!isGateRaised(model, 'contents')) throw new QuorateError('gate-closed');
   return readStoredPlan(model, storedPlan);
 }

@@ -30,7 +30,6 @@ import {
 import { commandIdOf } from '../../../model/entity-history.js';
 import {
   type EntityCommand,
-  isGateRaised,
   type ModelStore,
   prepareCreate,
   prepareDelete,
@@ -234,8 +233,7 @@ export class StageWrites {
   #preservingConcurrentChanges(given: EntityCommand, planned: PlannedWrite | undefined): EntityCommand {
     const { model } = this.#deps;
     if (given.type !== 'update' || given.kind !== 'router' || given.patch.spec === undefined) return given;
-    const changedConfigs =
-      planned?.changedConfigs && isGateRaised(model, 'parallel-rollouts') && planned.changedConfigs;
+    const changedConfigs = planned?.changedConfigs;
     const command = changedConfigs ? { ...given, changedConfigs, version: null } : given;
     if (model.get('router', given.id)?.tags[revokedTag] === undefined) return command;
     return { ...command, patch: { ...given.patch, spec: withoutField(given.patch.spec, 'disabled') } };

@@ -1,4 +1,4 @@
-/** What holds for rules without `health`, whichever release the agents or the leader have. */
+/** What holds for rules without `health`, whichever release the agents have. */
 import type { ExecutionContext } from 'ava';
 import { realHealth, type startSites } from './signalled-sites.js';
 

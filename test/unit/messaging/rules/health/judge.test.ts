@@ -413,10 +413,10 @@ test('blank, removed and damaged controllers are each reported with their own co
 
 test('a member of an earlier release is named, and no advice contradicts the alarm of a member that it isolates', (t) => {
   const upgraded = (id: string, given = {}) =>
-    statusOf(id, { version: '0.12.0', protocol: supportedVersions, ...given });
+    statusOf(id, { version: '0.13.0', protocol: supportedVersions, ...given });
   const remedies = (...statuses: NodeStatus[]) =>
     judgeHealth(hearing(...statuses)).reasons.flatMap(({ code, remedy }) => (code === 'mixed-versions' ? remedy : []));
-  const ofN3 = ['Run 0.12.0 on n3 first. A member that is gone for good must leave the cluster.'];
+  const ofN3 = ['Run 0.13.0 on n3 first. A member that is gone for good must leave the cluster.'];
   t.deepEqual(remedies(upgraded('n1'), upgraded('n2')), ofN3);
   t.deepEqual(remedies(upgraded('n1'), upgraded('n2'), statusOf('n3')), ofN3);
   t.deepEqual(remedies(upgraded('n1', { gates: featureGateNames }), upgraded('n2')), []);

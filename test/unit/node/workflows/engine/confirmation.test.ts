@@ -119,9 +119,6 @@ test('local findings are worse if they are new, more frequent, or of another var
 });
 
 test('a confirmation that overrides one running operation does not cover another', (t) => {
-  const running = (id: string) => [fromLeader(finding('no-operation-running', 'fail', `Wait for ${id}.`))];
-  t.is(worseFindings(running('a'), running('a')).length, 0);
-  t.is(worseFindings(running('a'), running('b')).length, 1);
   const named = (operation: string, remedy: string) => [
     fromLeader({ ...finding('no-operation-running', 'fail', remedy), operation }),
   ];

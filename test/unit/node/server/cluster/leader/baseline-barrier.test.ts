@@ -29,7 +29,7 @@ const rows: Readonly<Record<string, readonly [Given, RegExp]>> = {
   ],
   'a member of an earlier release is away': [
     { described: old, said: null },
-    /^gate-closed: .*b last ran a release before 0\.12\.0.*members remove b/,
+    /^gate-closed: .*b last ran a release before 0\.13\.0.*members remove b/,
   ],
   'a member of an earlier release runs': [{ described: old, said: old }, /^gate-closed: .*Start b with/],
   'a member was taken back to an earlier release': [{ said: old }, /^gate-closed: .*Start b with/],

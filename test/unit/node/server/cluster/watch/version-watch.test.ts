@@ -36,7 +36,7 @@ test('a member without a common protocol version raises an alarm that says which
 test('a member below the floor raises the alarm, although its status shares versions with this one', (t) => {
   const { says, alarms } = watching({ min: 1, max: 14 });
   says({ min: 1, max: 13 });
-  t.regex(alarms()[0]?.remedy ?? '', /stop no other member: install 0\.12\.0 on n1/);
+  t.regex(alarms()[0]?.remedy ?? '', /stop no other member: install 0\.13\.0 on n1/);
   says({ min: 1, max: 14 });
   t.deepEqual(alarms(), []);
 });
