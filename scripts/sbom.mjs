@@ -33,9 +33,8 @@ function makeSbom(folder) {
     });
   writeFileSync(path.join(folder, 'package.json'), JSON.stringify(asShipped(read('package.json'))));
   writeFileSync(path.join(folder, 'package-lock.json'), JSON.stringify(read('package-lock.json')));
-  // Removes the development tools from the copied lock file. Without the last flag, npm 10 would keep those that are
-  // optional peers, such as the types of React.
-  npm('install', '--offline', '--ignore-scripts', '--legacy-peer-deps');
+  // Removes the development tools from the copied lock file.
+  npm('install', '--offline', '--ignore-scripts');
   const sbom = JSON.parse(npm('sbom', '--sbom-format', 'cyclonedx'));
   if (!Array.isArray(sbom.components) || sbom.components.length === 0) throw new Error('npm sbom names no component');
   // npm names the package after the temporary folder, so restore the real name.

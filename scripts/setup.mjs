@@ -1,4 +1,4 @@
-// Brings a checkout into the state that every npm script expects. Runs on Node 20 with nothing installed.
+// Brings a checkout into the state that every npm script expects. It imports no package.
 //
 // Each step first checks the real state, so the script can be interrupted at any point and started again. If there is
 // nothing to do, it does not acquire the lock, and finishes in well under 0.3 s.
@@ -29,10 +29,6 @@ function parse(args) {
   }
   return options;
 }
-
-const [major] = process.versions.node.split('.').map(Number);
-if (major < 20)
-  fail(`Node ${process.versions.node} is too old to set up; install Node 26 or later (https://nodejs.org).`, 2);
 
 const options = parse(process.argv.slice(2));
 const steps = [

@@ -9,11 +9,11 @@ import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { chooseSeed } from '../dist/test/support/seed.js';
 import { resultOf } from './lib/ava-output.mjs';
-import { nodeForTests } from './lib/other-node.mjs';
 import { repeatCommand } from './lib/repeat-command.mjs';
 import { root, setUpWith } from './lib/say.mjs';
 import { select } from './lib/selection.mjs';
 import { suites } from './lib/suites.mjs';
+import { nodeForTests } from './lib/test-node.mjs';
 
 const natsVariables = ['URL', 'CONTEXT', 'CREDS', 'NKEY', 'USER', 'PASSWORD', 'TOKEN', 'CA', 'CERT', 'KEY'];
 

@@ -30,6 +30,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
+      # The tests on conda-forge's Node are skipped without micromamba.
+      - uses: mamba-org/setup-micromamba@v2
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env PATH="$PATH" .ci/run
 
@@ -49,6 +51,8 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
+      # The tests on conda-forge's Node are skipped without micromamba.
+      - uses: mamba-org/setup-micromamba@v2
       - run: sudo git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: sudo env PATH="$PATH" npm run suite ${{ matrix.suite }}
 
@@ -64,7 +68,13 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
-      - run: npm run archive archives
+      - name: Download the same Node for arm64
+        run: |
+          version=$(node --version)
+          curl --fail --remote-name-all "https://nodejs.org/dist/$version/node-$version-linux-arm64.tar.xz" "https://nodejs.org/dist/$version/SHASUMS256.txt"
+          sha256sum --check --ignore-missing SHASUMS256.txt
+          mkdir arm64 && tar -xJf "node-$version-linux-arm64.tar.xz" --strip-components=1 -C arm64
+      - run: npm run archive -- --node "$(command -v node)" --node arm64/bin/node archives
       - uses: actions/upload-artifact@v4
         with:
           name: archives
@@ -82,9 +92,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 26
-      - run: npm run setup -- --with node-oldest
+          node-version: 26.0.0
       - run: npm test
         env:
-          QUORATE_TEST_NODE: .tools/bin/node-oldest
           QUORATE_TEST_SEED: ${{ github.run_number }}

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { ownNode } from './packages.mjs';
 import { fail, root, run, step } from './say.mjs';
 
 const sourceFolders = ['messaging', 'node', 'console', 'test'];
@@ -71,7 +70,6 @@ export function compileAndPack(project) {
   const compiler = path.join(root, 'node_modules/typescript/bin/tsc');
   const compiled = run(process.execPath, [compiler, '--project', path.join(root, project)]);
   if (!compiled.ok) fail(`the build failed:\n${compiled.output}`);
-  // The first set-up may run on Node 20, but packing loads the commands, which need the checkout's Node.
-  const packed = run(existsSync(ownNode) ? ownNode : process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
+  const packed = run(process.execPath, [path.join(root, 'scripts/lib/pack.mjs')]);
   if (!packed.ok) fail(`packing failed:\n${packed.output}`);
 }

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 
-export const root = path.resolve(import.meta.dirname ?? path.dirname(new URL(import.meta.url).pathname), '..', '..');
+export const root = path.resolve(import.meta.dirname, '..', '..');
 
 export function say(text) {
   process.stderr.write(`setup: ${text}\n`);

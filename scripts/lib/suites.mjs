@@ -46,7 +46,7 @@ export const suites = {
   pods: { folders: ['project/pods'], tools: ['kubectl'] },
   package: {
     folders: ['project/docs', 'project/package', 'project/setup', 'support'],
-    tools: ['nginx', 'jq', 'qemu-aarch64', 'arm64-libraries', 'node-oldest', ...otherServers],
+    tools: ['nginx', 'jq', 'qemu-aarch64', 'arm64-libraries', 'node-conda', ...otherServers],
   },
   releases: {
     folders: ['project/released'],
@@ -72,7 +72,7 @@ export const gate = {
     // The simulators, with every schedule that has found a bug.
     'faults/simulator/simulator.long.test.ts',
     'faults/simulator/fleet/regressions.long.test.ts',
-    // The installed package on the oldest and the newest Node.
+    // The installed package on conda-forge's Node and on the one that runs the tests.
     'project/package/versions.long.test.ts',
     // Real processes. The quick tier has the other tests of the README's five failures.
     'system/membership/membership.long.test.ts',
@@ -83,5 +83,5 @@ export const gate = {
     'system/rollouts/stages.long.test.ts',
   ],
   options: ['--match=!the data of the intermediate release*'],
-  tools: ['nginx', 'jq', 'node-oldest', ...otherServers],
+  tools: ['nginx', 'jq', 'node-conda', ...otherServers],
 };

@@ -1,4 +1,4 @@
-// Decides what to tell the user of a system on which set-up cannot provide Node or nats-server itself.
+// Decides what to tell the user of a system on which set-up cannot provide nats-server itself.
 import { existsSync, readFileSync } from 'node:fs';
 
 /** Returns `{ id, version }`, from the text of os-release(5). A system without that file is named by its platform. */
@@ -9,13 +9,6 @@ export function systemOf(platform, osRelease) {
 
 export const thisSystem = () =>
   systemOf(process.platform, existsSync('/etc/os-release') ? readFileSync('/etc/os-release', 'utf8') : '');
-
-/** Returns undefined if the machine's Node can stand in for the checkout's own, and otherwise what to install. */
-export function refusalOfNode(nodeVersion, { id }) {
-  if (Number.parseInt(nodeVersion, 10) >= 26) return undefined;
-  const remedy = id === 'alpine' ? 'use the image node:26-alpine' : 'install Node 26 (https://nodejs.org)';
-  return `the checkout's own Node does not run on this system, and Quorate needs Node 26 or later instead of ${nodeVersion}: ${remedy}.`;
-}
 
 /** A package manager comes first only on systems that are known to have the package. */
 export function remedyForNatsServer({ id, version }) {

@@ -1,4 +1,4 @@
-// Provides the programs of the tests: found on the machine, or unpacked from packages of Debian, conda-forge or npm into .tools/.
+// Provides the programs of the tests: found on the machine, or unpacked from packages of Debian or conda-forge into .tools/.
 //
 // .tools/bin/NAME always links to the program, so that no other script has to search for it.
 import {
@@ -18,7 +18,6 @@ import {
 import path from 'node:path';
 import { hasMicromamba, installCondaPackages } from './conda.mjs';
 import { extractDebianPackage, hasApt } from './debian.mjs';
-import { installOtherNode } from './other-node.mjs';
 import { fail, root, run, say, step } from './say.mjs';
 import { remedyForNatsServer, thisSystem } from './system.mjs';
 import { supportedVersions } from './versions.mjs';
@@ -68,17 +67,16 @@ export const tools = [
     without: `the tests on nats-server ${version} are skipped`,
     remedies: [`name a nats-server ${version} in ${variable}`],
   })),
-  ...Object.entries(supportedVersions.node)
-    .filter(([name]) => name !== 'default')
-    .map(([name, version]) => ({
-      name: `node-${name}`,
-      ...pinnedTo(version),
-      nodeVersion: version,
-      file: 'node_modules/node/bin/node',
-      onRequest: true,
-      without: `the tests on Node ${version} are skipped`,
-      remedies: [`put Node ${version} on the PATH as node-${name}`],
-    })),
+  {
+    // This build uses shared libraries, and has no Temporal.
+    name: 'node-conda',
+    ...pinnedTo(supportedVersions.node.conda),
+    conda: [`nodejs=${supportedVersions.node.conda}`],
+    file: 'bin/node',
+    onRequest: true,
+    without: "the tests on conda-forge's Node are skipped",
+    remedies: ['install micromamba'],
+  },
   ...[
     { name: 'kube-apiserver', variable: 'KUBE_APISERVER', versionArguments: ['--version'] },
     { name: 'kubectl', variable: 'KUBECTL', versionArguments: ['version', '--client'] },
@@ -451,10 +449,6 @@ function giveUp(tool, reason) {
 
 /** Fetches and unpacks the tool's package. Returns the reason for a failure, or undefined. */
 function fetchPackage(tool) {
-  if (tool.nodeVersion !== undefined)
-    return step(`fetching Node ${tool.nodeVersion} (npm, into .tools/)`, () =>
-      installOtherNode(tool.nodeVersion, unpacked(tool)),
-    );
   if (tool.conda !== undefined) {
     if (!hasMicromamba()) return 'this system has no micromamba';
     return step(`fetching ${tool.name} (conda-forge, into .tools/)`, () =>

@@ -6,7 +6,7 @@ export type ToolName =
   | 'nats-server'
   | 'nats-server-2.9'
   | 'nats-server-newest'
-  | 'node-oldest'
+  | 'node-conda'
   | 'tmux'
   | 'etcd'
   | 'promtool'
@@ -32,6 +32,11 @@ export type ToolName =
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */
 export const checkoutRoot: string = path.resolve(import.meta.dirname, '..', '..', '..');
+
+/** Whether this Node needs libraries of its installation, so that a copy of the program alone does not run. */
+export const hasSharedNode: boolean = Object.entries(process.config.variables).some(
+  ([name, value]) => name.startsWith('node_shared') && value === true,
+);
 
 /** Path of a program that `npm run setup` found or unpacked. Undefined if this machine does not have it. */
 export function findTool(name: ToolName): string | undefined {

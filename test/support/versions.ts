@@ -6,7 +6,7 @@ import { checkoutRoot } from './checkout.js';
 
 export const supportedVersions = z
   .object({
-    node: z.record(z.enum(['oldest', 'default']), z.string()),
+    node: z.record(z.enum(['conda', 'official']), z.string()),
     'nats-server': z.record(z.enum(['oldest', 'default', 'newest']), z.object({ version: z.string() })),
   })
   .parse(JSON.parse(readFileSync(path.join(checkoutRoot, 'scripts/supported-versions.json'), 'utf8')));

@@ -32,9 +32,9 @@ test('the tour has all the main workflows, and the tests that the README names e
   for (const file of named) t.true(existsSync(path.join(checkoutRoot, 'test/system', file)), file);
 });
 
-const oldestNode = findTool('node-oldest');
-const onOldestNode = oldestNode === undefined ? test.serial.skip : inTerminal;
-const installed = once(() => installPackage('checkout', oldestNode));
+const condaNode = findTool('node-conda');
+const onCondaNode = condaNode === undefined ? test.serial.skip : inTerminal;
+const installed = once(() => installPackage('checkout', condaNode));
 
 for (const [at, { line, rows }] of parts.entries()) {
   const follow = async (t: ExecutionContext, words: readonly string[]): Promise<void> => {
@@ -44,10 +44,13 @@ for (const [at, { line, rows }] of parts.entries()) {
     t.is(await terminal.waitForExit(waitMs), 0);
   };
   inTerminal(`the keys of part ${at + 1} of the tour work in ${line}`, (t) => follow(t, line.split(' ')));
-  onOldestNode(`the keys of part ${at + 1} of the tour work in the installed command on the oldest Node`, async (t) => {
-    const args = line.split(' ').filter((word) => !['npm', 'run', '--'].includes(word));
-    await follow(t, (await installed()).command(args));
-  });
+  onCondaNode(
+    `the keys of part ${at + 1} of the tour work in the installed command on conda-forge's Node`,
+    async (t) => {
+      const args = line.split(' ').filter((word) => !['npm', 'run', '--'].includes(word));
+      await follow(t, (await installed()).command(args));
+    },
+  );
 }
 
 inTerminal('the remedies of the demo start killed processes, and reset a removed controller', async (t) => {

@@ -1,5 +1,5 @@
-/** docs/design/dependencies.md gives a reason for each dependency, and only the listed ones run install scripts. */
-import { existsSync, readFileSync } from 'node:fs';
+/** docs/design/dependencies.md gives a reason for each dependency, and none runs an install script. */
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
@@ -47,34 +47,13 @@ test('dependencies are pinned to exact versions', (t) => {
     t.regex(version, /^(npm:.+@)?\d+\.\d+\.\d+$/, name);
 });
 
-test('the lock file keeps npm 10 from running node-gyp, which needs Python and make', (t) => {
+test('no package may run an install script', (t) => {
   const { packages } = z
-    .object({ packages: z.record(z.string(), z.object({ gypfile: z.boolean().optional() })) })
-    .parse(JSON.parse(read('package-lock.json')));
-  for (const [place, { gypfile }] of Object.entries(packages))
-    if (existsSync(path.join(checkoutRoot, place, 'binding.gyp')))
-      t.is(gypfile, false, `add "gypfile": false to ${place} in package-lock.json`);
-});
-
-test('every package with an install script is listed in allowScripts, and no runtime dependency may run one', (t) => {
-  const { packages } = z
-    .object({
-      packages: z.record(
-        z.string(),
-        z.object({ hasInstallScript: z.boolean().optional(), dev: z.boolean().optional() }),
-      ),
-    })
+    .object({ packages: z.record(z.string(), z.object({ hasInstallScript: z.boolean().optional() })) })
     .parse(JSON.parse(read('package-lock.json')));
   const wanting = Object.entries(packages).filter(([, { hasInstallScript }]) => hasInstallScript === true);
-  for (const [place, { dev }] of wanting) {
-    const name = place.replace(/^.*node_modules\//, '');
-    t.true(name in allowScripts, `${name} is named in allowScripts`);
-    t.true(allowScripts[name] === false || dev === true, `${name} would run at an installation of ours`);
-  }
-  t.deepEqual(
-    Object.keys(allowScripts).filter((name) => allowScripts[name] === true),
-    ['node'],
-  );
+  for (const [place] of wanting) t.false(allowScripts[place.replace(/^.*node_modules\//, '')], place);
+  t.false(Object.values(allowScripts).includes(true));
 });
 
 test('the package contains only the program, docs, deployment files and an SBOM, and has no dead links', async (t) => {

@@ -39,7 +39,7 @@ export const referenceParts = {
     table(
       ['program', 'tested versions'],
       [
-        ['Node', Object.values(supportedVersions.node).join(', ')],
+        ['Node', `${supportedVersions.node.conda} of conda-forge, ${supportedVersions.node.official} of nodejs.org`],
         [
           'nats-server',
           Object.values(supportedVersions['nats-server'])

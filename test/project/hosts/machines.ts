@@ -6,7 +6,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmdirSync } from 'node:fs';
 import path from 'node:path';
-import { checkoutRoot, toolPath } from '../../support/checkout.js';
+import { checkoutRoot, hasSharedNode, toolPath } from '../../support/checkout.js';
 import { type FinishedProcess, type RunningProcess, runProcess, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -29,6 +29,7 @@ function cgroupsRoot(): string | undefined {
 /** Returns the reason why test machines cannot be created here, or null if they can. */
 export function machinesRefused(init: Init): string | null {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'needs Linux and root';
+  if (hasSharedNode) return 'needs a Node without shared libraries';
   if (init === 'systemd' && !existsSync('/lib/systemd/systemd')) return 'needs systemd';
   if (init === 'systemd' && cgroupsRoot() === undefined) return 'needs control groups of version 2';
   const trial =
@@ -210,9 +211,7 @@ async function installSoftware(archive: string): Promise<string> {
   await unpack(archive, prefix);
   const script = `set -e; mkdir bin; cp -rL "$1/lib" lib; cp "$2" bin/node; cp "$3" bin/nats-server
     mkdir etc; printf 'offline=true\\naudit=false\\nupdate-notifier=false\\n' >etc/npmrc
-    if [ ! -e /usr/bin/npm ]; then
-      cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." lib/npm; ln -s ../lib/npm/bin/npm-cli.js bin/npm
-    fi
+    cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." lib/npm; ln -s ../lib/npm/bin/npm-cli.js bin/npm
     ln -s ../lib/node_modules/quorate/dist/packed/quorate.js bin/quorate; chmod -R a+rX .`;
   const folder = temporaryDirectory('software');
   const programs = [process.execPath, realpathSync(toolPath('nats-server'))];

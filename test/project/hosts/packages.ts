@@ -15,14 +15,15 @@ export function releaseRefused(commit: string): string | null {
 
 /**
  * Packs a release from its sources. It uses the checkout's compiler and libraries, which saves a minute and the network.
- * The checkout lacks `nats-2`, which only the release's library loads on request, and its program never.
+ * The checkout lacks `nats-2`, which only the library of 0.12.0 loads on request, and its program never.
  */
 export async function packRelease(commit: string): Promise<string> {
   const folder = temporaryDirectory('release');
   const script = `set -e; git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .
     sed -i '/"nats-2":/d' package.json
     "$3" node_modules/typescript/bin/tsc --project scripts/tsconfig.package.json --noCheck --declaration false
-    cp -r messaging/nats/legacy-v2-values dist/messaging/nats; "$3" scripts/lib/pack.mjs`;
+    [ ! -d messaging/nats/legacy-v2-values ] || cp -r messaging/nats/legacy-v2-values dist/messaging/nats
+    "$3" scripts/lib/pack.mjs`;
   await succeed('sh', ['-c', script, 'sh', checkoutRoot, commit, process.execPath], buildMaxMs, folder);
   return pack(folder);
 }

@@ -7,8 +7,6 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { npmOf, pack, succeed } from './installed.js';
 
 const packMaxMs = 900_000;
-/** npm 10 runs fewer scripts for a git URL than npm 11 does. */
-const oldestNpm = 'npm@10.9.3';
 
 const read = (file: string): string => readFileSync(path.join(checkoutRoot, file), 'utf8');
 const matching = (pattern: string): readonly string[] => globSync(pattern, { cwd: checkoutRoot });
@@ -36,12 +34,11 @@ test.serial('the package has the licence of every bundled library', async (t) =>
   }
 });
 
-test.serial('npm 10 packs the same files from a git URL as a checkout has in its package', async (t) => {
+test.serial('npm packs the same files from a git URL as a checkout has in its package', async (t) => {
   t.timeout(packMaxMs + 120_000);
   const folder = temporaryDirectory('from-git');
-  const args = ['exec', '--yes', '--package', oldestNpm, '--', 'npm', 'pack', `git+file://${checkoutRoot}`];
   const npm = await npmOf(process.execPath, []);
-  await npm(args, folder);
+  await npm(['pack', `git+file://${checkoutRoot}`], folder);
   const [fromGit = ''] = globSync(path.join(folder, '*.tgz'));
   await succeed(process.execPath, ['scripts/sbom.mjs']);
   const fromCheckout = await pack();

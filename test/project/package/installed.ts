@@ -109,15 +109,9 @@ export async function installWith(line: string): Promise<Installed> {
 
 async function findNpm(): Promise<{ readonly npm: string; readonly globalConfig: string }> {
   // Access to the registry is not under test, so npm is given this machine's global configuration.
-  const globalConfig = (await succeed('env', [...outside(), 'npm', 'config', 'get', 'globalconfig'])).trim();
+  const globalConfig = (await succeed('npm', ['config', 'get', 'globalconfig'])).trim();
   const npm = (await succeed('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim();
   return { npm, globalConfig };
-}
-
-/** Arguments of `env` that hide the checkout's Node, because npm would look for its configuration next to that Node. */
-function outside(): readonly string[] {
-  const searched = (process.env['PATH'] ?? '').split(path.delimiter).filter((each) => !each.includes('node_modules'));
-  return ['-u', 'npm_config_globalconfig', '-u', 'npm_config_prefix', `PATH=${searched.join(path.delimiter)}`];
 }
 
 /** Packs the existing build without running `prepack`, and returns the file. */

@@ -12,8 +12,8 @@ const { node } = readOptions(
     purpose:
       'Packs, installs the package globally into an empty folder, with an empty HOME and no compiler on the PATH, and runs it: version, controller, console, demo. Then as a dependency of a project: from an archive, a lock file and a git URL.',
     examples: [
-      ['', 'with the Node of the checkout'],
-      ['--node /usr/local/bin/node', 'with another one that is supported'],
+      ['', 'with the Node on the PATH'],
+      ['--node /opt/node/bin/node', 'with another one that is supported'],
     ],
   },
   { node: { type: 'string', default: process.execPath, describe: 'the Node that it runs on' } },

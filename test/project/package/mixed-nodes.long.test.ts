@@ -1,4 +1,4 @@
-/** Members on different versions of Node agree, and what one version has stored opens on the others. */
+/** Members on different builds of Node agree, and what one has stored opens on the others. */
 import path from 'node:path';
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
@@ -8,7 +8,7 @@ import { quorateMain, runProcess, startProcess } from '../../support/process.js'
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const nodes = [findTool('node-oldest'), process.execPath];
+const nodes = [findTool('node-conda'), process.execPath];
 const voters = ['n1', 'n2', 'n3'];
 const ids = [...voters, 'r1'];
 const declare = nodes.includes(undefined) ? test.skip : test;

@@ -1,8 +1,6 @@
 /** The installed package runs at both ends of the supported versions. It needs the npm registry. */
-import { readFileSync } from 'node:fs';
-import path from 'node:path';
 import test from 'ava';
-import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { findTool } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
 import { supportedVersions } from '../../support/versions.js';
 import { installPackage } from './installed.js';
@@ -10,17 +8,9 @@ import { runCluster, runMigration } from './life-cycle.js';
 
 const { node, 'nats-server': natsServer } = supportedVersions;
 
-test('the table has the first Node of the promised range, and the Node of the checkout', (t) => {
-  const { engines, devDependencies } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8'));
-  const short = (version: string) => version.replace(/(\.0)+$/, '');
-  t.is(engines.node, `>=${short(node.oldest)}`);
-  t.is(devDependencies.node, node.default);
-  t.is(JSON.parse(readFileSync(path.join(checkoutRoot, 'scripts/archive/node.json'), 'utf8')).version, node.default);
-});
-
 for (const [end, nodeVersion, nodeProgram, serverTool] of [
-  ['oldest', node.oldest, findTool('node-oldest'), 'nats-server-2.9'],
-  ['newest', node.default, process.execPath, 'nats-server-newest'],
+  ['oldest', `${node.conda} of conda-forge`, findTool('node-conda'), 'nats-server-2.9'],
+  ['newest', process.versions.node, process.execPath, 'nats-server-newest'],
 ] as const) {
   const program = findTool(serverTool);
   const pinned = `nats-server ${natsServer[end].version}`;

@@ -21,10 +21,12 @@ if (
   console.error('usage: surface.mjs CHECKOUT [--write VERSION], where CHECKOUT is a built checkout (npm run setup)');
   process.exit(2);
 }
-const ownNode = inside('node_modules/.bin/node');
-const node = existsSync(ownNode) ? ownNode : process.execPath;
 const run = (...args) =>
-  execFileSync(node, args, { encoding: 'utf8', cwd: inside(), env: { ...process.env, COLUMNS: '100', NO_COLOR: '1' } });
+  execFileSync(process.execPath, args, {
+    encoding: 'utf8',
+    cwd: inside(),
+    env: { ...process.env, COLUMNS: '100', NO_COLOR: '1' },
+  });
 
 /**
  * The commands, parsed from `quorate man`. For example: `{ "members join": { "usage": "members join ID [options]",

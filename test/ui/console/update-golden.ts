@@ -1,4 +1,4 @@
-/** Rewrites the golden frames: `npx node dist/test/ui/console/update-golden.js`. Review the diff before committing. */
+/** Rewrites the golden frames: `node dist/test/ui/console/update-golden.js`. Review the diff before committing. */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { goldenDirectory, goldens, kept } from './golden.js';
