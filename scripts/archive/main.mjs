@@ -1,28 +1,37 @@
-// `npm run archive [FOLDER]`: writes an archive for each architecture, which runs without Node and npm, and their checksums.
-import { createHash } from 'node:crypto';
+// `npm run archive`: writes an archive for each given Node, which runs without an installed Node, and the checksums.
+import { hash } from 'node:crypto';
 import {
+  chmodSync,
   cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { parseArgs } from 'node:util';
 import { supportedVersions as protocol } from '../../dist/messaging/wire/protocol.js';
-import { fail, root, run, step } from '../lib/say.mjs';
+import { fail, root, run, say, step } from '../lib/say.mjs';
+import { inspectNode } from './node-build.mjs';
+
+const usage = `usage: npm run archive -- [--node PATH]... [FOLDER]
+  --node PATH  pack this program, such as node-VERSION-linux-arm64/bin/node; once for each architecture
+               (default: the Node that runs this command)
+  FOLDER       where to write the archives (default: the checkout)`;
 
 const readJson = (...parts) => JSON.parse(readFileSync(path.join(...parts), 'utf8'));
 const writeJson = (file, value) => writeFileSync(file, `${JSON.stringify(value, null, 2)}\n`);
-const hashOf = (file, algorithm, encoding) => createHash(algorithm).update(readFileSync(file)).digest(encoding);
+const sha256Of = (file) => hash('sha256', readFileSync(file));
 
 const { name, version } = readJson(root, 'package.json');
-const node = readJson(import.meta.dirname, 'node.json');
-const destination = path.resolve(process.argv[2] ?? root);
+const { destination, nodes } = readArguments();
 const work = mkdtempSync(path.join(tmpdir(), 'quorate-archive-'));
 process.on('exit', () => rmSync(work, { recursive: true, force: true }));
 
@@ -31,19 +40,52 @@ function succeed(command, ...args) {
   if (!ok) fail(`${command} ${args.join(' ')} failed:\n${output}`);
 }
 
-const pack = (spec, folder) => succeed('npm', 'pack', spec, '--ignore-scripts', '--pack-destination', folder);
+function readArguments() {
+  let given;
+  try {
+    given = parseArgs({
+      options: { node: { type: 'string', multiple: true }, help: { type: 'boolean' } },
+      allowPositionals: true,
+    });
+  } catch (error) {
+    fail(`${error.message}\n${usage}`, 2);
+  }
+  if (given.values.help) {
+    console.log(usage);
+    process.exit(0);
+  }
+  const [folder = root, ...others] = given.positionals;
+  if (others.length > 0) fail(`give only one folder\n${usage}`, 2);
+  // Without the two hyphens, npm takes `--node` for its own option, and passes only the path on.
+  if (statSync(folder, { throwIfNoEntry: false })?.isFile()) fail(`${folder} is a file, not a folder\n${usage}`, 2);
+  const nodes = (given.values.node ?? [process.execPath]).map((file) => ({ file, ...inspectNode(file) }));
+  for (const { file, problem, architecture } of nodes) {
+    if (problem !== undefined)
+      fail(
+        `${file} ${problem}. Unpack Node 26 for Linux from https://nodejs.org, and run \`npm run archive -- --node node-VERSION-linux-ARCH/bin/node\`.`,
+        2,
+      );
+    if (nodes.filter((each) => each.architecture === architecture).length > 1)
+      fail(`two Nodes are for ${architecture}; give one for each architecture.`, 2);
+  }
+  return { destination: path.resolve(folder), nodes };
+}
 
-/** Node's own binaries, from the npm packages that also provide the Node of the checkout. */
-function addNode(folder, architecture) {
-  const cache = path.join(root, '.tools', 'archive');
-  const file = path.join(cache, `node-linux-${architecture}-${node.version}.tgz`);
-  const isPinned = () =>
-    existsSync(file) && `sha512-${hashOf(file, 'sha512', 'base64')}` === node.integrity[architecture];
-  const runtime = path.join(folder, 'runtime');
-  for (const each of [cache, runtime]) mkdirSync(each, { recursive: true });
-  if (!isPinned()) pack(`node-linux-${architecture}@${node.version}`, cache);
-  if (!isPinned()) fail(`${file} does not have the checksum in scripts/archive/node.json.`);
-  succeed('tar', '-xzf', file, '-C', runtime, '--transform=s,.*/,,', 'package/bin/node', 'package/LICENSE');
+/** Node's makers put its licence next to `bin`. An installation that has only the program gets a reference to the text. */
+function licenceOf({ file, version }) {
+  const beside = path.join(realpathSync(file), '..', '..', 'LICENSE');
+  const text = existsSync(beside) ? readFileSync(beside, 'utf8') : '';
+  if (text.startsWith('Node.js is licensed')) return text;
+  const address = `https://github.com/nodejs/node/blob/v${version}/LICENSE`;
+  say(`Node's licence is not at ${beside}, so the archive only names its address.`);
+  return `Node.js is licensed under the MIT licence. Its text, and those of the libraries in Node.js: ${address}\n`;
+}
+
+function addNode(folder, node) {
+  const program = path.join(folder, 'runtime', 'node');
+  cpSync(node.file, program, { dereference: true });
+  chmodSync(program, 0o755);
+  writeFileSync(path.join(folder, 'runtime', 'LICENSE'), licenceOf(node));
 
   const sbom = readJson(folder, 'sbom.cdx.json');
   const reference = `node@${node.version}`;
@@ -52,7 +94,8 @@ function addNode(folder, architecture) {
     type: 'platform',
     name: 'node',
     version: node.version,
-    purl: `pkg:npm/node-linux-${architecture}@${node.version}`,
+    purl: `pkg:generic/node@${node.version}`,
+    hashes: [{ alg: 'SHA-256', content: sha256Of(program) }],
     licenses: [{ license: { id: 'MIT' } }],
   });
   sbom.dependencies.find(({ ref }) => ref === sbom.metadata.component['bom-ref']).dependsOn.push(reference);
@@ -70,14 +113,14 @@ function addDependencies(folder, architecture) {
       });
 }
 
-/** Returns the name of the file. */
-function writeArchive(architecture) {
+function writeArchive(node) {
+  const { architecture } = node;
   const base = `${name}-${version}-linux-${architecture}`;
   const folder = path.join(work, base);
   mkdirSync(path.join(folder, 'bin'), { recursive: true });
   succeed('tar', '-xzf', path.join(work, `${name}-${version}.tgz`), '--strip-components=1', '-C', folder);
   addDependencies(folder, architecture);
-  addNode(folder, architecture);
+  addNode(folder, node);
   const launcher = readFileSync(path.join(import.meta.dirname, 'quorate.sh'), 'utf8');
   writeFileSync(
     path.join(folder, 'bin', name),
@@ -91,7 +134,7 @@ function writeArchive(architecture) {
     .filter((entry) => entry.isFile())
     .map((entry) => path.join(entry.parentPath, entry.name))
     .sort()
-    .map((each) => `${hashOf(each, 'sha256', 'hex')}  ./${path.relative(folder, each)}\n`);
+    .map((each) => `${sha256Of(each)}  ./${path.relative(folder, each)}\n`);
   writeFileSync(path.join(folder, 'archive.sha256'), listed.join(''));
 
   const file = path.join(destination, `${base}.tar.gz`);
@@ -99,15 +142,19 @@ function writeArchive(architecture) {
   const owners = ['--owner=0', '--group=0', '--numeric-owner', '--mode=a+rX,go-w', '--sort=name'];
   succeed('tar', '-czf', `${file}.partial`, ...owners, '-C', work, base);
   renameSync(`${file}.partial`, file);
-  return path.basename(file);
 }
 
 await import('../sbom.mjs');
 mkdirSync(destination, { recursive: true });
-pack('.', work);
-const files = Object.keys(node.integrity).map((each) =>
-  step(`writing the archive for ${each}`, () => writeArchive(each)),
-);
-const sums = files.map((file) => `${hashOf(path.join(destination, file), 'sha256', 'hex')}  ${file}\n`).join('');
+succeed('npm', 'pack', '.', '--ignore-scripts', '--pack-destination', work);
+for (const node of nodes)
+  step(`writing the archive for ${node.architecture}, with Node ${node.version} from ${node.file}`, () =>
+    writeArchive(node),
+  );
+// An earlier run may have written the archive for the other architecture.
+const files = ['x64', 'arm64']
+  .map((architecture) => `${name}-${version}-linux-${architecture}.tar.gz`)
+  .filter((file) => existsSync(path.join(destination, file)));
+const sums = files.map((file) => `${sha256Of(path.join(destination, file))}  ${file}\n`).join('');
 writeFileSync(path.join(destination, 'SHA256SUMS'), sums);
 process.stdout.write(sums);

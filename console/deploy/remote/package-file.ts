@@ -28,7 +28,7 @@ export function readPackageFile(path: string): PackageFile {
   const invalid = (problem: string): QuorateError =>
     new QuorateError('invalid-config', `${path} ${problem}`, {
       remedy:
-        'Copy it again. In a checkout, `npm run archive` writes the archives, and `npm pack` the file quorate-VERSION.tgz.',
+        'Copy it again. In a checkout, `npm run archive` writes an archive, and `npm pack` the file quorate-VERSION.tgz.',
     });
   let bytes: Buffer | null;
   try {

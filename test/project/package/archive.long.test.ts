@@ -1,20 +1,23 @@
 /** The archives, unpacked into a folder with an awkward name, and run through a link with no Node on the PATH. */
 import { spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import test, { type ExecutionContext } from 'ava';
+import ava, { type ExecutionContext } from 'ava';
 import { platformIn, platformScript } from '../../../console/deploy/remote/archive.js';
-import { checkoutRoot, findTool } from '../../support/checkout.js';
+import { checkoutRoot, findTool, hasSharedNode } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { supportedVersions } from '../../support/versions.js';
 import { eventually } from '../../support/wait.js';
 import { textBlockOf } from '../hosts/manual.js';
-import { archiveFolder, archiveFor, otherArchitecture } from './archives.js';
+import { archiveFolder, archiveFor, nodeOfOtherArchitecture, otherArchitecture } from './archives.js';
 import { commandsOf, succeed } from './installed.js';
 import { runCluster, runMigration } from './life-cycle.js';
 
+const test = hasSharedNode ? ava.serial.skip : ava.serial;
 const waitMs = 600_000;
 const writeScript = (file: string, text: string) => writeFileSync(file, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
 
@@ -59,7 +62,7 @@ async function runAgent(
   for (const each of [agent, controller]) t.like(await each.stop(waitMs), { code: 0 });
 }
 
-test.serial('an archive has its checksum, belongs to root, and names the licence of every part', async (t) => {
+test('an archive has its checksum, belongs to root, and names the licence of every part', async (t) => {
   t.timeout(waitMs);
   t.regex(await succeed('sha256sum', ['-c', 'SHA256SUMS'], waitMs, await archiveFolder()), /x64.*OK\n.*arm64.*OK/);
   t.notRegex(await succeed('tar', ['-tvzf', await archiveFor(process.arch)]), /^(?!.rw.r-.r-. 0\/0 )./m);
@@ -67,10 +70,25 @@ test.serial('an archive has its checksum, belongs to root, and names the licence
   const libraries = globSync('node_modules/{*,@*/*}/package.json', { cwd: prefix }).map((each) => path.dirname(each));
   for (const folder of ['.', 'runtime', ...libraries])
     t.not(globSync(`${folder}/{LICENSE,license}*`, { cwd: prefix }).length, 0, folder);
-  t.regex(readFileSync(path.join(prefix, 'sbom.cdx.json'), 'utf8'), /pkg:npm\/node-linux-/);
 });
 
-(findTool('tmux') ? test.serial : test.serial.skip)('the archive runs the main workflows and an agent', async (t) => {
+test('an archive has the Node that has built it, or the one that was named, and lists it', async (t) => {
+  t.timeout(waitMs);
+  for (const [architecture, source, version] of [
+    [process.arch, process.execPath, process.versions.node],
+    [otherArchitecture, await nodeOfOtherArchitecture(), supportedVersions.node.official],
+  ] as const) {
+    const { prefix, node } = await unpacked(architecture);
+    const content = hash('sha256', readFileSync(source));
+    t.is(hash('sha256', readFileSync(node)), content);
+    const { components } = JSON.parse(readFileSync(path.join(prefix, 'sbom.cdx.json'), 'utf8'));
+    t.like(components.at(-1), { name: 'node', version, hashes: [{ content }] });
+    const licence = readFileSync(path.join(prefix, 'runtime/LICENSE'), 'utf8');
+    t.regex(licence, source === process.execPath ? /^Node\.js is licensed/ : /Permission is hereby granted/);
+  }
+});
+
+(findTool('tmux') ? test : ava.serial.skip)('the archive runs the main workflows and an agent', async (t) => {
   t.timeout(waitMs);
   const installed = await unpacked(process.arch);
   const { url } = await startNatsServer();
@@ -79,7 +97,7 @@ test.serial('an archive has its checksum, belongs to root, and names the licence
   t.like(await installed.run(['no such command']), { code: 2 });
 });
 
-test.serial('the wrong architecture and the wrong C library each get one sentence', async (t) => {
+test('the wrong architecture and the wrong C library each get one sentence', async (t) => {
   for (const [architecture, getconf, expected] of [
     [otherArchitecture, 'echo glibc 2.36', `needs quorate-.*-linux-${process.arch}`],
     [process.arch, 'echo glibc 2.17', 'has glibc 2.17'],
@@ -96,7 +114,7 @@ test.serial('the wrong architecture and the wrong C library each get one sentenc
 
 const canHideFiles = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
-(canHideFiles ? test.serial : test.serial.skip)('a host without libatomic is told what to install', async (t) => {
+(canHideFiles ? test : ava.serial.skip)('a host without libatomic is told what to install', async (t) => {
   const { prefix, node } = await unpacked(process.arch);
   const [, library = ''] = /libatomic\S* => (\S+)/.exec(await succeed('ldd', [node])) ?? [];
   const cache = path.join(temporaryDirectory('cache'), 'ld.so.cache');
@@ -109,7 +127,7 @@ const canHideFiles = spawnSync('unshare', ['--mount', 'true']).status === 0;
   t.false(platformIn(await succeed('sh', ['-c', platformScript])).lacksLibatomic);
 });
 
-test.serial('the commands of the guide replace an archive, but only with one that runs', async (t) => {
+test('the commands of the guide replace an archive, but only with one that runs', async (t) => {
   t.timeout(waitMs);
   const cwd = temporaryDirectory('opt');
   const commands = textBlockOf('upgrades.md', 'rm -rf /opt/quorate.new').replaceAll('/opt/', '');
@@ -129,7 +147,7 @@ test.serial('the commands of the guide replace an archive, but only with one tha
 });
 
 const [qemu, libraries] = [findTool('qemu-aarch64'), path.join(checkoutRoot, '.tools/arm64-libraries')];
-(qemu && existsSync(libraries) ? test.serial : test.serial.skip)(
+(qemu && existsSync(libraries) ? test : ava.serial.skip)(
   'the archive for arm64 runs a controller and an agent under qemu',
   async (t) => {
     t.timeout(2 * waitMs);
