@@ -14,4 +14,8 @@ if (process.env.npm_config_global === 'true' && !isBuilt && !hasCompiler)
     'npm cannot build Quorate during a global install. Pack it first, in a checkout or with the git URL in place of the dot: package=$(npm pack --loglevel=error --foreground-scripts=false .) && npm install --global "./$package"',
   );
 
-if (!isBuilt && hasCompiler) step('building the package', () => compileAndPack('scripts/tsconfig.package.json'));
+if (!isBuilt && hasCompiler) {
+  step('building the package', () => compileAndPack('scripts/tsconfig.package.json'));
+  // For a git URL, npm does not run `prepack`, which otherwise writes the SBOM.
+  await import('./sbom.mjs');
+}

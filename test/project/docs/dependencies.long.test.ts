@@ -1,5 +1,5 @@
 /** docs/design/dependencies.md gives a reason for each dependency, and none runs an install script. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
@@ -45,6 +45,15 @@ test('docs/design/dependencies.md gives the purpose of every dependency, and lis
 test('dependencies are pinned to exact versions', (t) => {
   for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies }))
     t.regex(version, /^(npm:.+@)?\d+\.\d+\.\d+$/, name);
+});
+
+test('the lock file keeps npm from running node-gyp, which needs Python and make', (t) => {
+  const { packages } = z
+    .object({ packages: z.record(z.string(), z.object({ gypfile: z.boolean().optional() })) })
+    .parse(JSON.parse(read('package-lock.json')));
+  for (const [place, { gypfile }] of Object.entries(packages))
+    if (existsSync(path.join(checkoutRoot, place, 'binding.gyp')))
+      t.is(gypfile, false, `add "gypfile": false to ${place} in package-lock.json`);
 });
 
 test('no package may run an install script', (t) => {
