@@ -63,14 +63,24 @@ export class ClusterProcesses {
   readonly #controllers = new Map<string, Managed>();
   readonly #routers = new Map<string, Managed>();
   readonly #heard = new Map<string, NodeStatus>();
+  readonly name: string;
+  readonly natsUrl: string;
+  private readonly server: NatsServer | undefined;
+  readonly connection: NatsConnection;
+  private readonly options: LaunchOptions;
 
   constructor(
-    readonly name: string,
-    readonly natsUrl: string,
-    private readonly server: NatsServer | undefined,
-    readonly connection: NatsConnection,
-    private readonly options: LaunchOptions,
+    name: string,
+    natsUrl: string,
+    server: NatsServer | undefined,
+    connection: NatsConnection,
+    options: LaunchOptions,
   ) {
+    this.name = name;
+    this.natsUrl = natsUrl;
+    this.server = server;
+    this.connection = connection;
+    this.options = options;
     const { operator: from = 'test', requestTimeoutMs: timeoutMs } = options;
     this.api = createApiClient({ connection, cluster: name, from, timeoutMs });
     this.api.watchStatus((status) => this.#heard.set(status.node, status));

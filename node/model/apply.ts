@@ -129,12 +129,12 @@ class Batch {
   private policy: RolloutPolicy | null | undefined;
   /** Fields of the meta that only a new timeline changes. */
   private base: ModelMeta;
+  private readonly store: ModelStore;
+  private readonly protocol: VersionRange;
 
-  constructor(
-    private readonly store: ModelStore,
-    meta: ModelMeta,
-    private readonly protocol: VersionRange,
-  ) {
+  constructor(store: ModelStore, meta: ModelMeta, protocol: VersionRange) {
+    this.store = store;
+    this.protocol = protocol;
     this.base = meta;
     this.index = meta.position.index;
     this.term = meta.term;

@@ -124,8 +124,10 @@ class CatchUpWatch {
   /** The learner must reach this index, so that one without any entry is not caught up, however short the log. */
   private readonly goal: number;
   private readonly towardsGoal: () => Progress;
+  private readonly work: Work;
 
-  constructor(private readonly work: Work) {
+  constructor(work: Work) {
+    this.work = work;
     this.goal = work.actions.log().lastIndex;
     this.towardsGoal = memberProgress(work, [work.target]);
   }

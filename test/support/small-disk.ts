@@ -48,11 +48,10 @@ const chunkBytes = 64 << 10;
  */
 export class SmallDisk {
   readonly #ballast: string;
+  readonly directory: string;
 
-  constructor(
-    readonly directory: string,
-    bytes: number,
-  ) {
+  constructor(directory: string, bytes: number) {
+    this.directory = directory;
     mkdirSync(directory, { recursive: true });
     const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes}`, 'none', directory], { encoding: 'utf8' });
     if (mounted.status !== 0) throw new Error(`cannot mount: ${mounted.stderr}`);

@@ -19,13 +19,20 @@ export class ModelHasher {
   #spare: { readonly prepared: PreparedHash; readonly cancelTimer: () => void } | undefined;
   /** Number of requests that wait for a thread. Storage runs one at a time, so a spare one would delay them. */
   #waiting = 0;
+  private readonly storage: Pick<Storage, 'prepareHash'> & { readonly model: Pick<Storage['model'], 'meta'> };
+  private readonly clock: Pick<Clock, 'after'>;
+  private readonly replica: () => Applying;
 
   /** @param replica throws a QuorateError if this controller has no model */
   constructor(
-    private readonly storage: Pick<Storage, 'prepareHash'> & { readonly model: Pick<Storage['model'], 'meta'> },
-    private readonly clock: Pick<Clock, 'after'>,
-    private readonly replica: () => Applying,
-  ) {}
+    storage: Pick<Storage, 'prepareHash'> & { readonly model: Pick<Storage['model'], 'meta'> },
+    clock: Pick<Clock, 'after'>,
+    replica: () => Applying,
+  ) {
+    this.storage = storage;
+    this.clock = clock;
+    this.replica = replica;
+  }
 
   async hash({ index, waitMs }: ApiParsedParams<'model.hash'>): Promise<ApiResult<'model.hash'>> {
     if (index === undefined || index >= this.replica().appliedIndex) {

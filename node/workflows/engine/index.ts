@@ -38,13 +38,20 @@ const resumePauseMs = 100;
 export class OperationEngine {
   private run: Run | undefined;
   private driving: { readonly stopper: AbortController; readonly ended: Promise<void> } | undefined;
+  private readonly actions: Actions;
+  private readonly self: string;
+  /** The workflows that this build knows. */
+  private readonly known: Partial<Record<string, Workflow>>;
 
   constructor(
-    private readonly actions: Actions,
-    private readonly self: string,
-    /** The workflows that this build knows. */
-    private readonly known: Partial<Record<string, Workflow>> = { ...workflows, ...leaderlessWorkflows },
-  ) {}
+    actions: Actions,
+    self: string,
+    known: Partial<Record<string, Workflow>> = { ...workflows, ...leaderlessWorkflows },
+  ) {
+    this.actions = actions;
+    this.self = self;
+    this.known = known;
+  }
 
   /** Id of the operation that this controller is running, or null. */
   running(): string | null {

@@ -51,14 +51,16 @@ export class Run {
   private stampedAt: number;
   /** Whether a cancellation may interrupt the present step. */
   private cancellable = false;
+  private readonly actions: Actions;
+  private readonly self: string;
+  private readonly workflow: Workflow;
+  private readonly signal: AbortSignal;
 
-  constructor(
-    private readonly actions: Actions,
-    private readonly self: string,
-    private readonly workflow: Workflow,
-    record: OperationRecord,
-    private readonly signal: AbortSignal,
-  ) {
+  constructor(actions: Actions, self: string, workflow: Workflow, record: OperationRecord, signal: AbortSignal) {
+    this.actions = actions;
+    this.self = self;
+    this.workflow = workflow;
+    this.signal = signal;
     this.operation = record.operation;
     this.revision = record.revision;
     this.stampedAt = record.operation.updatedAt;

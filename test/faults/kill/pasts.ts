@@ -20,8 +20,11 @@ export interface LostPast {
 
 export class LostPasts {
   readonly #copies = new Map<string, string>();
+  private readonly cluster: TestCluster;
 
-  constructor(private readonly cluster: TestCluster) {}
+  constructor(cluster: TestCluster) {
+    this.cluster = cluster;
+  }
 
   /**
    * Replaces a stopped member's directory with an older copy, or deletes it. Returns undefined if no copy exists yet;

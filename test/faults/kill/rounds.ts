@@ -96,12 +96,14 @@ class Run {
   #epoch = 1;
   #operation: OperationView | undefined;
   readonly #pasts: LostPasts;
+  private readonly cluster: TestCluster;
+  private readonly disks: ReadonlyMap<string, SmallDisk>;
+  private readonly options: KillOptions;
 
-  constructor(
-    private readonly cluster: TestCluster,
-    private readonly disks: ReadonlyMap<string, SmallDisk>,
-    private readonly options: KillOptions,
-  ) {
+  constructor(cluster: TestCluster, disks: ReadonlyMap<string, SmallDisk>, options: KillOptions) {
+    this.cluster = cluster;
+    this.disks = disks;
+    this.options = options;
     this.#random = seededRandom(options.seed);
     this.#say = options.say ?? (() => undefined);
     this.#pasts = new LostPasts(cluster);

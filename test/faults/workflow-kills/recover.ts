@@ -16,12 +16,16 @@ const survivor = 'n3';
 const written = 20;
 
 export class RecoverWorld {
-  private constructor(
-    private readonly cluster: TestCluster,
-    /** A copy of the survivor's directory from the moment at which the other members were lost. */
-    private readonly directory: string,
-    private readonly acknowledged: readonly string[],
-  ) {}
+  private readonly cluster: TestCluster;
+  /** A copy of the survivor's directory from the moment at which the other members were lost. */
+  private readonly directory: string;
+  private readonly acknowledged: readonly string[];
+
+  private constructor(cluster: TestCluster, directory: string, acknowledged: readonly string[]) {
+    this.cluster = cluster;
+    this.directory = directory;
+    this.acknowledged = acknowledged;
+  }
 
   static async start(): Promise<RecoverWorld> {
     const cluster = await startCluster({ timing: 'shipped' });

@@ -101,11 +101,13 @@ function outcomeOf(ended: OperationView | undefined): string {
 /** The operator's command line, as a process of its own. */
 class Terminal {
   #process: RunningProcess | undefined;
+  private readonly world: World;
+  private readonly prepared: Prepared;
 
-  constructor(
-    private readonly world: World,
-    private readonly prepared: Prepared,
-  ) {}
+  constructor(world: World, prepared: Prepared) {
+    this.world = world;
+    this.prepared = prepared;
+  }
 
   async start(): Promise<void> {
     const { natsUrl, name } = this.world.cluster;
@@ -145,13 +147,17 @@ class Strike {
   readonly #from = Date.now();
   #work: Promise<unknown> = Promise.resolve();
   #awaited: string | undefined;
+  private readonly world: World;
+  private readonly cell: Cell;
+  private readonly prepared: Prepared;
+  private readonly terminal: Terminal;
 
-  constructor(
-    private readonly world: World,
-    private readonly cell: Cell,
-    private readonly prepared: Prepared,
-    private readonly terminal: Terminal,
-  ) {}
+  constructor(world: World, cell: Cell, prepared: Prepared, terminal: Terminal) {
+    this.world = world;
+    this.cell = cell;
+    this.prepared = prepared;
+    this.terminal = terminal;
+  }
 
   hear(operation: OperationView): void {
     if (operation.parameters.workflow !== this.cell.workflow || operation.startedAt < this.#from - clockSlackMs) return;

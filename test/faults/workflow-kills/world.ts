@@ -24,8 +24,10 @@ export class World {
   #stopped = false;
   #idle: Promise<void> = Promise.resolve();
   readonly #others = new Set<string>();
+  readonly cluster: TestCluster;
 
-  private constructor(readonly cluster: TestCluster) {
+  private constructor(cluster: TestCluster) {
+    this.cluster = cluster;
     this.#ids = 3;
     for (const id of cluster.statuses().keys()) this.#others.add(id);
     this.#idle = this.#write();

@@ -58,12 +58,10 @@ class Site {
   readonly #folder = temporaryDirectory('site');
   readonly #processes = new Map<string, RunningProcess>();
   readonly #target: readonly string[];
+  private readonly installed: Installed;
 
-  constructor(
-    private readonly installed: Installed,
-    natsUrl: string,
-    cluster: string,
-  ) {
+  constructor(installed: Installed, natsUrl: string, cluster: string) {
+    this.installed = installed;
     this.#target = ['--nats', natsUrl, '--cluster', cluster];
   }
 

@@ -44,11 +44,10 @@ class Controller {
   readonly changes: SharedChanges;
   readonly difference: SharedDifference;
   readonly model: SharedModel;
+  readonly id: string;
 
-  constructor(
-    readonly id: string,
-    world: World,
-  ) {
+  constructor(id: string, world: World) {
+    this.id = id;
     this.replica = new Replica(world.source);
     const small = { replyBytesMax: 400, sliceEntities: 3, changesMax: 4 };
     this.changes = new SharedChanges({ reader: this.replica, controller: id, limits: small });
@@ -100,11 +99,10 @@ class World {
   now = 0;
   epoch = 1;
   continuations = 0;
+  readonly own: boolean;
 
-  constructor(
-    seed: number,
-    readonly own: boolean,
-  ) {
+  constructor(seed: number, own: boolean) {
+    this.own = own;
     this.random = seededRandom(seed);
     this.follow = initialFollow(null, own ? me : null);
     this.source = new ModelSource(undefined, 'raft', this.random.pick([3, 10, 1000]));

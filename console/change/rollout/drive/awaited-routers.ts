@@ -13,13 +13,16 @@ export class AwaitedRouters {
   foreign: readonly string[] = [];
   /** The online routers that the last `read` has left out, because they are on the other timeline. */
   unadopted: ReadonlySet<string> = new Set();
+  readonly client: ApiClient;
+  readonly files: Described | undefined;
+  readonly otherTimeline: string | undefined;
 
   /** @param files the contents of the command's files; given only if the command has written nothing */
-  constructor(
-    readonly client: ApiClient,
-    readonly files: Described | undefined,
-    readonly otherTimeline: string | undefined,
-  ) {}
+  constructor(client: ApiClient, files: Described | undefined, otherTimeline: string | undefined) {
+    this.client = client;
+    this.files = files;
+    this.otherTimeline = otherTimeline;
+  }
 
   get isPartial(): boolean {
     return this.files !== undefined || this.otherTimeline !== undefined;

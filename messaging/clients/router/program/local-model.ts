@@ -14,15 +14,26 @@ export class LocalModel {
   /** When a controller last confirmed the model, in milliseconds since 1970. */
   liveAt: number | null = null;
   isStale = true;
+  readonly model: RouterModel;
+  readonly saver: ModelSaver | null;
+  readonly held: HeldConfigs;
+  readonly saveSoon: () => void;
+  readonly tell: (change: RouterChange) => void;
 
   /** @param saver null if the model is kept only in memory */
   constructor(
-    readonly model: RouterModel,
-    readonly saver: ModelSaver | null,
-    readonly held: HeldConfigs,
-    readonly saveSoon: () => void,
-    readonly tell: (change: RouterChange) => void,
-  ) {}
+    model: RouterModel,
+    saver: ModelSaver | null,
+    held: HeldConfigs,
+    saveSoon: () => void,
+    tell: (change: RouterChange) => void,
+  ) {
+    this.model = model;
+    this.saver = saver;
+    this.held = held;
+    this.saveSoon = saveSoon;
+    this.tell = tell;
+  }
 
   staleAt(nowMs: number): StaleModel | null {
     const liveAt = this.isStale ? this.liveAt : null;

@@ -13,12 +13,15 @@ export class Heartbeats {
   readonly filter = new HeartbeatFilter();
   /** Whether the program of a directed router has read its position since the last heartbeat, and may be waiting. */
   isPositionWatched = false;
+  private readonly link: RouterLink;
+  private readonly local: Pick<LocalModel, 'model' | 'saver'>;
+  private readonly counters: RouterCounters;
 
-  constructor(
-    private readonly link: RouterLink,
-    private readonly local: Pick<LocalModel, 'model' | 'saver'>,
-    private readonly counters: RouterCounters,
-  ) {}
+  constructor(link: RouterLink, local: Pick<LocalModel, 'model' | 'saver'>, counters: RouterCounters) {
+    this.link = link;
+    this.local = local;
+    this.counters = counters;
+  }
 
   send(
     effect: RouterEffect & { readonly effect: 'heartbeat' },

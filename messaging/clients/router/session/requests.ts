@@ -37,11 +37,15 @@ export interface Asker {
 }
 
 export class Requests {
-  constructor(
-    private readonly link: RouterLink,
-    private readonly local: Pick<LocalModel, 'model' | 'saver'>,
-    private readonly asker: Asker,
-  ) {}
+  private readonly link: RouterLink;
+  private readonly local: Pick<LocalModel, 'model' | 'saver'>;
+  private readonly asker: Asker;
+
+  constructor(link: RouterLink, local: Pick<LocalModel, 'model' | 'saver'>, asker: Asker) {
+    this.link = link;
+    this.local = local;
+    this.asker = asker;
+  }
 
   async greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
     const { state, dispatch, applied, keepaliveMs, isClosing } = this.asker;

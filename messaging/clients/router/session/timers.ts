@@ -10,12 +10,14 @@ export class Timers {
   readonly #timers = new Map<RouterTimer, () => void>();
   /** When the router last had a session, or connected. */
   #acceptedAtMs: number;
+  private readonly clock: RouterClock;
+  private readonly keepaliveMs: number;
+  private readonly fire: (timer: RouterTimer) => void;
 
-  constructor(
-    private readonly clock: RouterClock,
-    private readonly keepaliveMs: number,
-    private readonly fire: (timer: RouterTimer) => void,
-  ) {
+  constructor(clock: RouterClock, keepaliveMs: number, fire: (timer: RouterTimer) => void) {
+    this.clock = clock;
+    this.keepaliveMs = keepaliveMs;
+    this.fire = fire;
     this.#acceptedAtMs = clock.now();
   }
 

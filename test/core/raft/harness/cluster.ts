@@ -36,13 +36,10 @@ export class Cluster {
   #filter: (message: Message) => boolean = () => true;
   /** Whether offered snapshots are delivered while the cluster settles. */
   deliversSnapshots = true;
+  private readonly hasIncarnations: boolean;
 
-  constructor(
-    voters: readonly NodeId[],
-    limits: Partial<RaftLimits> = {},
-    seed = 1,
-    private readonly hasIncarnations = false,
-  ) {
+  constructor(voters: readonly NodeId[], limits: Partial<RaftLimits> = {}, seed = 1, hasIncarnations = false) {
+    this.hasIncarnations = hasIncarnations;
     this.#random = new Random(seed);
     this.#limits = { ...testLimits, ...limits };
     for (const id of voters) this.add(id, voters);

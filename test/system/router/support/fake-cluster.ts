@@ -41,12 +41,15 @@ export class FakeController {
   /** Overrides the cluster's list of controllers on this controller. */
   endpoints: EndpointList | null = null;
   service: RouterService | null = null;
+  readonly id: string;
+  readonly connection: NatsConnection;
+  readonly replica: Replica;
 
-  constructor(
-    readonly id: string,
-    readonly connection: NatsConnection,
-    readonly replica: Replica,
-  ) {}
+  constructor(id: string, connection: NatsConnection, replica: Replica) {
+    this.id = id;
+    this.connection = connection;
+    this.replica = replica;
+  }
 
   async stop(): Promise<void> {
     this.service?.stop();
@@ -66,14 +69,24 @@ export class FakeCluster {
   replicasFollow = true;
   /** Position of the list of controllers. */
   membershipIndex = 1;
+  readonly url: string;
+  readonly source: ModelSource;
+  private readonly listener: NatsConnection;
+  private readonly options: FakeClusterOptions;
+  readonly nats: NatsServer | undefined;
 
   private constructor(
-    readonly url: string,
-    readonly source: ModelSource,
-    private readonly listener: NatsConnection,
-    private readonly options: FakeClusterOptions,
-    readonly nats: NatsServer | undefined,
+    url: string,
+    source: ModelSource,
+    listener: NatsConnection,
+    options: FakeClusterOptions,
+    nats: NatsServer | undefined,
   ) {
+    this.url = url;
+    this.source = source;
+    this.listener = listener;
+    this.options = options;
+    this.nats = nats;
     this.leader = options.controllers?.[0] ?? 'n1';
     listener.subscribe(subjects.event('>'), {
       callback: (_error, message) => {

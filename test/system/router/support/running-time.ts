@@ -67,7 +67,11 @@ function ping(server: Server): Promise<void> {
 }
 
 class Timer {
-  constructor(public cancel: () => void) {}
+  cancel: () => void;
+
+  constructor(cancel: () => void) {
+    this.cancel = cancel;
+  }
 
   unref(): this {
     return this;

@@ -32,12 +32,14 @@ export interface NewHistory {
 export class ModelSource {
   readonly steps: Step[] = [];
   readonly #truth: Replica;
+  readonly journalMax: number;
 
   constructor(
     timeline: Timeline = { id: 'first', epoch: 1 },
     indexType: IndexType = 'raft',
-    readonly journalMax = Number.POSITIVE_INFINITY,
+    journalMax = Number.POSITIVE_INFINITY,
   ) {
+    this.journalMax = journalMax;
     this.steps.push({ step: 'history', timeline, indexType, index: 0, entities: [] });
     this.#truth = new Replica(this);
     this.#truth.catchUp();

@@ -22,8 +22,10 @@ class LinkedSite {
   #text = 'none';
   #count = 0;
   readonly #before: ReturnType<typeof listingOf>;
+  readonly form: (typeof forms)[keyof typeof forms];
 
-  constructor(readonly form: (typeof forms)[keyof typeof forms]) {
+  constructor(form: (typeof forms)[keyof typeof forms]) {
+    this.form = form;
     for (const [release, files] of Object.entries(releases)) {
       fs.mkdirSync(this.site.at(`etc/${release}`), { recursive: true });
       for (const [name, mode] of Object.entries(files)) this.site.put(`etc/${release}/${name}`, release + name, mode);

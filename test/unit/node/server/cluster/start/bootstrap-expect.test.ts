@@ -33,7 +33,11 @@ class Machine {
   heard = new Map<string, HeardStatus>();
   bootstrapper: Bootstrapper | undefined;
   onStatus: ((status: NodeStatus) => void) | undefined;
-  constructor(readonly id: string) {}
+  readonly id: string;
+
+  constructor(id: string) {
+    this.id = id;
+  }
 
   storage(): Given<Storage> {
     const meta = (): ModelMeta | undefined => {
@@ -88,11 +92,10 @@ class World {
   #events: { readonly at: number; readonly call: () => void }[] = [];
   readonly #cut = new Set<string>();
   #lossy = true;
+  readonly random: Random;
 
-  constructor(
-    readonly random: Random,
-    count: number,
-  ) {
+  constructor(random: Random, count: number) {
+    this.random = random;
     this.machines = Array.from({ length: count }, (_, index) => new Machine(`n${index + 1}`));
     for (const machine of this.machines) this.at(random.between(0, 3_000), () => this.start(machine));
   }
