@@ -1,5 +1,5 @@
 /** Derives ids for entities that come with a name only. The same name always gives the same id. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { identifierPattern } from '../../messaging/wire/identifiers.js';
 import { entityIdSchema } from '../../messaging/wire/schemas/model.js';
 
@@ -22,7 +22,7 @@ export function idFromName(kind: string, name: string): string {
  */
 export function madeFrom(name: string, lengthMax: number, fits: (text: string) => boolean): string {
   if (fits(name)) return name;
-  const mark = createHash('sha256').update(name.normalize('NFC')).digest('hex').slice(0, 8);
+  const mark = hash('sha256', name.normalize('NFC')).slice(0, 8);
   const kept = cleaned(name).slice(0, lengthMax - mark.length - 1);
   return kept === '' ? mark : `${kept}-${mark}`;
 }

@@ -1,5 +1,5 @@
 /** File names for things whose names may differ only in case, on a file system that ignores case, as on macOS. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -8,7 +8,7 @@ import { join } from 'node:path';
  * a suffix that depends on its own spelling, and keeps it for as long as that entry exists.
  */
 export function ownPath(folder: string, name: string, ending = ''): string {
-  const suffix = createHash('sha256').update(name).digest('hex').slice(0, 8);
+  const suffix = hash('sha256', name).slice(0, 8);
   const suffixed = join(folder, `${name}.${suffix}${ending}`);
   return existsSync(suffixed) || isOfOtherSpelling(folder, name + ending) ? suffixed : join(folder, name + ending);
 }

@@ -2,7 +2,7 @@
  * A list of the texts that Quorate has written to files with fixed names, in the format of `sha256sum`. Any other text under such
  * a name is the operator's. The list only grows, because a rollback may bring an earlier text back.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { lstatSync, readFileSync } from 'node:fs';
 import { tryOr } from '../util/try-or.js';
 
@@ -11,7 +11,7 @@ export interface NamedText {
   readonly text: string;
 }
 
-const lineOf = ({ name, text }: NamedText): string => `${createHash('sha256').update(text).digest('hex')}  ${name}`;
+const lineOf = ({ name, text }: NamedText): string => `${hash('sha256', text)}  ${name}`;
 
 export class WrittenFiles {
   readonly #lines: ReadonlySet<string>;

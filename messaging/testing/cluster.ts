@@ -1,5 +1,5 @@
 /** Implements the test cluster for the tests of a router. `cluster-api.ts` describes each method. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { ApiClient } from '../clients/api/client.js';
@@ -99,7 +99,7 @@ export class LocalCluster implements Cluster {
 
   async restore(file = this.#firstSnapshot): Promise<void> {
     const bytes = await readFile(file);
-    const staged = { sha256: createHash('sha256').update(bytes).digest('hex'), sizeBytes: bytes.length };
+    const staged = { sha256: hash('sha256', bytes), sizeBytes: bytes.length };
     const send = async (): Promise<boolean> => {
       let { state, receivedBytes: offset } = await this.api.request('restore.stage', staged);
       while (state === 'missing' || (state === 'receiving' && offset < bytes.length)) {

@@ -5,7 +5,7 @@
  * interpret a schema differently. The command carries the hash of that schema, and is refused here if the config type
  * has been replaced in the meantime.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Refusal } from '../../messaging/rules/model/rules.js';
 import { memoized } from '../../messaging/util/memoize.js';
 import { typeOfConfig } from '../../messaging/wire/kinds/config.js';
@@ -14,9 +14,7 @@ import type { Entity } from '../../messaging/wire/schemas/model.js';
 import { type EntityCommand, subjectOf } from './commands.js';
 import type { EntityStore } from './store.js';
 
-export const schemaSha256Of = memoized((type: Entity): string =>
-  createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex'),
-);
+export const schemaSha256Of = memoized((type: Entity): string => hash('sha256', canonicalJson(type.spec['schema'])));
 
 /**
  * Returns the config rule that the command would violate, if any.

@@ -6,7 +6,7 @@
  * A leader attaches its random id to entity commands until one of them has opened its range. An election therefore
  * needs no extra entry, and a leadership without changes leaves no record.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { HistoryLink, HistoryMark } from '../../messaging/wire/history-mark.js';
 import type { HistoryRange, ModelStore } from './store.js';
 
@@ -35,7 +35,7 @@ export function recordChange(
     store.putRecord('historyRange', newest.id, newest);
   const number = Math.max(numberOf(newest?.id ?? '0'), prunedThrough(store)) + 1;
   if (number % rangesSlice === 0) prune(store, number - rangesKeptMin);
-  const random = createHash('sha256').update(`${leadership} ${timeline}`).digest('hex').slice(0, 16);
+  const random = hash('sha256', `${leadership} ${timeline}`).slice(0, 16);
   const range = { id: `${number}-${random}`, leadership, timeline, first: index, through: index };
   return newest === undefined ? range : { ...range, previous: endOf(newest) };
 }

@@ -1,6 +1,6 @@
 /** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { lostRoutesAmong, spareVotersOver } from '../../messaging/rules/health/judge/routes.js';
 import { impactOf } from '../../messaging/rules/operations/impact.js';
 import type { Impact } from '../../messaging/wire/schemas/operations.js';
@@ -66,4 +66,4 @@ export function lossesOf({ restore, adoption, mode, configuration }: Facts): Rec
   };
 }
 
-const digestOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+const digestOf = (value: unknown): string => hash('sha256', JSON.stringify(value));

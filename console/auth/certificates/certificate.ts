@@ -4,10 +4,10 @@
  */
 
 import {
-  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
+  hash,
   type KeyObject,
   randomBytes,
   sign,
@@ -193,7 +193,7 @@ function finished(body: Buffer, issuerKey: KeyObject, ownKey: KeyObject): Certif
 
 /** Method 1 of RFC 5280, section 4.2.1.2: SHA-1 of the key's bits, which follow a constant header of 26 bytes. */
 function keyIdentifier(publicKey: Buffer): Buffer {
-  return createHash('sha1').update(publicKey.subarray(26)).digest();
+  return hash('sha1', publicKey.subarray(26), 'buffer');
 }
 
 function commonName(name: string): Buffer {

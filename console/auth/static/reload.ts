@@ -4,7 +4,7 @@
  */
 
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/files/text-file.js';
@@ -119,7 +119,7 @@ function allApplied(servers: readonly ServerEffect[]): boolean {
 }
 
 function hashOfAccounts(deployment: Deployment): string {
-  return createHash('sha256').update(accountsConfiguration(deployment)).digest('hex');
+  return hash('sha256', accountsConfiguration(deployment));
 }
 
 const copiedByHand: Reload = { done: true, sentence: 'the accounts were copied by hand' };

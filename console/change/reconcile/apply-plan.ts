@@ -1,6 +1,6 @@
 /** Plans the writes that make the model match the files. Pure. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { hasReferences } from '../../../messaging/contents/references.js';
 import { merge, patchBetween } from '../../../messaging/rules/model/patch.js';
@@ -485,7 +485,7 @@ const retireCommand = ({ id }: Entity): string => `quorate routers retire ${shel
 const keptNameLengthMax = 200;
 
 function temporaryName({ id, name, version }: Entity): string {
-  const mark = createHash('sha256').update(`${id}/${version}`).digest('hex').slice(0, 8);
+  const mark = hash('sha256', `${id}/${version}`).slice(0, 8);
   return `${name.slice(0, keptNameLengthMax).toWellFormed()}-replaced-${mark}`;
 }
 

@@ -1,6 +1,6 @@
 /** Fills in the manifests of `deploy/kubernetes`, and adds the namespace, the configuration and a secret for each role. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
 import { readTextFile } from '../../../messaging/files/text-file.js';
@@ -134,7 +134,7 @@ function filledIn(name: string, { namespace }: KubernetesPlan, { image, replicas
   // The checksum makes a configuration change trigger a rolling restart. Secrets are left out, because keys are
   // reloaded without a restart.
   const settings = JSON.stringify(files.filter(({ secret }) => !secret));
-  const checksum = createHash('sha256').update(settings).digest('hex');
+  const checksum = hash('sha256', settings);
   const shipped = readTextFile(join(packageRoot, 'deploy', 'kubernetes', name));
   // Kubernetes reads YAML 1.1, in which a namespace such as `no` needs quotes.
   return parseAllDocuments(shipped, { version: '1.1' }).map((document) => {

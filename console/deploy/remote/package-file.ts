@@ -1,7 +1,7 @@
 /** The files from which hosts get Quorate: the package of `npm pack`, or an archive, which also holds Node. */
 
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
 import { whyNoFile } from '../../../messaging/files/source.js';
@@ -63,7 +63,7 @@ export function readPackageFile(path: string): PackageFile {
     version: read(`${folder ?? 'package'}/package.json`, manifestSchema).version,
     archive: folder === undefined ? undefined : read(`${folder}/archive.json`, archiveSchema),
     bytes,
-    sha256: createHash('sha256').update(bytes).digest('hex'),
+    sha256: hash('sha256', bytes),
   };
 }
 

@@ -1,5 +1,5 @@
 /** Remembers the hosts that an unfinished renewal has already done, so that repeating the command continues it. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -17,7 +17,7 @@ function basisOf(store: AuthStore): string {
   const { hosts, identities } = store.read();
   const controllers = identities.filter(({ role }) => role === 'controller');
   const basis = JSON.stringify([hosts, controllers, readTextFile(store.authorityFile)]);
-  return createHash('sha256').update(basis).digest('hex');
+  return hash('sha256', basis);
 }
 
 export function renewedHosts(store: AuthStore, now: number): readonly string[] {

@@ -4,7 +4,7 @@
  * implementation takes 10 to 20 ms for each operation, so one enrolment would block the leader for half an election
  * timeout.
  */
-import { createHash, createHmac, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { createHmac, createPrivateKey, createPublicKey, hash, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
 import { tryOr } from '../../util/try-or.js';
 
@@ -40,7 +40,7 @@ export function deriveUserKey(seed: string, purpose: string): KeyPair {
 
 /** Encodes a JWT without the library, which always takes the issue time from this machine's clock. */
 export function signJwt(seed: string, claims: object): string {
-  const jti = createHash('sha256').update(JSON.stringify(claims)).digest('hex');
+  const jti = hash('sha256', JSON.stringify(claims));
   const parts = [
     { typ: 'JWT', alg: 'ed25519-nkey' },
     { ...claims, jti },

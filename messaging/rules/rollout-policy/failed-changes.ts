@@ -2,7 +2,7 @@
  * Keeps a change that was undone from harming further routers when a pipeline repeats it. A change is recognised by its
  * config data, so other commands and further edits in the same files do not disguise it. Pure.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
 import { shortened } from '../../wire/kinds/document.js';
@@ -33,14 +33,14 @@ function hashesByRouter({ before, after }: ModelChange): ReadonlyMap<string, rea
   const configs = before.filter(({ kind, id }) => kind === 'config' && used.has(id));
   const proven = new Map(configs.map((config) => [config.id, dataReader(config)('')[1]]));
   const hashes = new Map<string, string>();
-  const hash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12);
+  const shortHash = (text: string): string => hash('sha256', text).slice(0, 12);
   return new Map(
     [...newDataByRouter(before, after)].map(([router, news]) => [
       router,
       news.map(({ id, type, data }) => {
-        const ofData = hashes.get(id) ?? hash(type + data);
+        const ofData = hashes.get(id) ?? shortHash(type + data);
         hashes.set(id, ofData);
-        return proven.get(id) === data ? hash(ofData + router) : ofData;
+        return proven.get(id) === data ? shortHash(ofData + router) : ofData;
       }),
     ]),
   );

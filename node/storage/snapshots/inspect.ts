@@ -9,7 +9,7 @@
  * (`backup-messages.ts`), it protects all data in the file.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -266,5 +266,5 @@ function invalid(name: string, why: string, cause?: unknown): QuorateError {
 }
 
 function sha256OfText(text: string): string {
-  return createHash('sha256').update(text, 'utf8').digest('hex');
+  return hash('sha256', text);
 }

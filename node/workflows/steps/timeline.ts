@@ -3,17 +3,15 @@
  * that timeline has begun.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import type { Work } from '../definition.js';
 import { failed, isPassing, logProgress, waitUntil } from './waits.js';
 
 export function timelineIdOf({ operation, parameters }: Work): string {
   const { id, startedAt } = operation;
-  const hash = createHash('sha256')
-    .update(JSON.stringify([id, startedAt, parameters]))
-    .digest('hex');
-  return `${hash.slice(0, 8)}-${hash.slice(8, 12)}-8${hash.slice(13, 16)}-a${hash.slice(17, 20)}-${hash.slice(20, 32)}`;
+  const hex = hash('sha256', JSON.stringify([id, startedAt, parameters]));
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-a${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
 export function hasSwitched(work: Work): boolean {

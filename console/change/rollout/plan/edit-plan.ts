@@ -1,6 +1,6 @@
 /** Turns edits, an undo or single writes into the change that `planWrite` judges. */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { afterWrites, type PendingWrite } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
@@ -33,7 +33,7 @@ export interface Edit {
 /** The hash by which a command that is run again recognises its rollout. The version changes with every stage. */
 export function inputOfEdits(edits: readonly Edit[]): string {
   const described = edits.map(({ kind, id, patch }) => [kind, id, patch]);
-  return createHash('sha256').update(canonicalJson(described)).digest('hex').slice(0, 32);
+  return hash('sha256', canonicalJson(described)).slice(0, 32);
 }
 
 /** @throws QuorateError if a controller would refuse an edit */

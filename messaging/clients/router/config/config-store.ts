@@ -3,7 +3,7 @@
  * read or written raises an alarm, but never keeps the router from applying a config.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -211,7 +211,7 @@ export class ConfigStore {
 }
 
 function sha256Of(value: unknown): string {
-  return createHash('sha256').update(canonicalJson(value)).digest('hex');
+  return hash('sha256', canonicalJson(value));
 }
 
 function nameOf(types: ConfigTypes): string {

@@ -3,7 +3,7 @@
  * changed, so each rendering is a content of its own, with its own trial and probation. Its key is
  * that of the data, optionally followed by `#FINGERPRINT` and by tildes. Pure.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Content } from './config-store.js';
 
 const revisionCharacters = 12;
@@ -33,5 +33,5 @@ export function distinctFrom(taken: readonly Content[], content: Content): Conte
 
 /** Differs for other data, and for another rendering of the data that is running. */
 export function revisionOf(key: string): string {
-  return createHash('sha256').update(key.replace(/~.*/, '')).digest('hex').slice(0, revisionCharacters);
+  return hash('sha256', key.replace(/~.*/, '')).slice(0, revisionCharacters);
 }

@@ -3,7 +3,7 @@
  * cannot be used counts as missing, whatever its contents, so it never harms the router.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { isNotFound, replaceFile } from '../../../files/atomic-file.js';
@@ -43,7 +43,5 @@ export function writeEndpointFile(path: string, list: EndpointList): Promise<voi
 }
 
 function checksum(list: unknown): string {
-  return createHash('sha256')
-    .update(JSON.stringify(list) ?? '')
-    .digest('hex');
+  return hash('sha256', JSON.stringify(list) ?? '');
 }

@@ -3,7 +3,7 @@
  * carries in a few seconds, it is split, and kept for the further pieces.
  */
 
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { sizedCache } from '../../../../../messaging/util/caches.js';
 import { compress, encodePiece } from '../../../../../messaging/wire/answer-piece.js';
 import type { SyncRequest } from '../../../../../messaging/wire/schemas/router.js';
@@ -67,7 +67,7 @@ export class SplitAnswers {
     const { piece, bytesMax = Infinity } = request;
     const fits = piece === undefined || bytes.length <= Math.max(smallBytes, bytesMax * slack);
     if (fits && encoding === undefined) return bytes;
-    const answer = { id: createHash('sha256').update(bytes).digest('base64url'), bytes, encoding };
+    const answer = { id: hash('sha256', bytes, 'base64url'), bytes, encoding };
     // A trial connection asks for one byte, and must not displace the answer that its router is fetching.
     if (!fits && bytesMax > 1) this.#kept.set(request.router, answer);
     return this.#pieceOf(answer, request);
