@@ -111,7 +111,7 @@ export function withoutRepeatedFolders(change: FieldChange, config: string, firs
       return [isJsonMap(before) ? { ...before, ...side(0) } : before, side(1)];
     }
     const key = `${before === undefined ? '' : (asReference(before) ?? referenceTo(before))?.root} ${folder.root}`;
-    const first = cached(firstOf, key, () => config);
+    const first = firstOf.getOrInsertComputed(key, () => config);
     if (first === config || isSameContent(before, after)) return [before, after];
     return [before === undefined ? undefined : `(its ${folder.type})`, `(as in ${first})`];
   };

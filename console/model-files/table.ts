@@ -3,7 +3,6 @@
  * `quorate export`. Columns are recognised by their titles in the header, which need not be the first row. The operator
  * is shown how each column was interpreted before anything is imported.
  */
-import { cached } from '../../messaging/util/memoize.js';
 import { someNames } from '../../messaging/util/words.js';
 import { documentFields, specFields } from '../../messaging/wire/schemas/model.js';
 import { formulaError, type Row, readRows, textIn } from './csv.js';
@@ -147,7 +146,9 @@ class Table {
   /** Refuses a cell below a misspelt title, because `apply` would empty the field that the title was meant to name. */
   #refuseMisspeltColumn(cells: readonly string[], kind: string): void {
     const { line, titles } = this.#header;
-    for (const { at, meant } of cached(this.#misspeltByKind, kind, () => misspeltColumns(this.#header, kind)))
+    for (const { at, meant } of this.#misspeltByKind.getOrInsertComputed(kind, () =>
+      misspeltColumns(this.#header, kind),
+    ))
       if (textIn(cells[at]) !== undefined)
         this.#refuse(
           line,

@@ -1,6 +1,5 @@
 /** Colour themes. Each theme defines how a tone looks at the terminal's colour depth. */
 
-import { cached } from '../../messaging/util/memoize.js';
 import type { Level, Tone } from '../presentation/tones.js';
 import { nearestIndexed } from './indexed-colors.js';
 
@@ -198,7 +197,7 @@ const made = new Map<string, Theme>();
 /** Returns the same object for the same theme and colour depth. */
 export function themeFor(name: ThemeName, depth: ColorDepth): Theme {
   if (name === 'none' || depth === 'none') return withoutColor;
-  return cached(made, `${name} ${depth}`, () => themeOf(paletteFor(name, depth)));
+  return made.getOrInsertComputed(`${name} ${depth}`, () => themeOf(paletteFor(name, depth)));
 }
 
 export function badgeTone(level: Level): Tone {

@@ -2,7 +2,6 @@
 
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
-import { cached } from '../util/memoize.js';
 import { tryOr } from '../util/try-or.js';
 import { plural } from '../util/words.js';
 import { type FolderEntry, isFileEntry } from './blocks.js';
@@ -46,7 +45,7 @@ export function expandData(
 ): unknown {
   const files = new Map<string, NonNullable<unknown>>();
   return expandWith(data, blocks, view, (path, root) =>
-    isRead(path) ? cached(files, root, () => fileOf(blocks, root, view)) : '',
+    isRead(path) ? files.getOrInsertComputed(root, () => fileOf(blocks, root, view)) : '',
   );
 }
 
@@ -58,7 +57,9 @@ export function createExpander(blocks: Blocks): (data: unknown) => unknown {
     files = new Map();
     return expandWith(data, blocks, programView, (_path, root) => {
       const known = earlier.get(root);
-      return cached(files, root, () => (typeof known === 'string' ? known : fileOf(blocks, root, programView)));
+      return files.getOrInsertComputed(root, () =>
+        typeof known === 'string' ? known : fileOf(blocks, root, programView),
+      );
     });
   };
 }

@@ -1,7 +1,6 @@
 /** The rules for the names in a delivered folder, which `!folder` and the agent share. Pure. */
 
 import { visibleLine } from '../util/escapes.js';
-import { cached } from '../util/memoize.js';
 import { formatCount } from '../util/words.js';
 import { shortened } from '../wire/kinds/document.js';
 import { folderFilesMax } from './blocks.js';
@@ -43,7 +42,7 @@ function collision(paths: Iterable<string>, fold: (path: string) => string, what
   const spellings = new Map<string, string>();
   for (const path of paths)
     for (const part of partsOf(path)) {
-      const other = cached(spellings, fold(part), () => part);
+      const other = spellings.getOrInsertComputed(fold(part), () => part);
       if (other !== part) return `the names ${quoted(other)} and ${quoted(part)} differ only in ${what}`;
     }
   return undefined;

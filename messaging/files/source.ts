@@ -11,7 +11,6 @@ import {
   statSync,
 } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
-import { cached } from '../util/memoize.js';
 import { looksSecret, withoutKeys } from '../util/secret-shapes.js';
 import { systemFailureOf } from '../util/system-errors.js';
 import { tryOr } from '../util/try-or.js';
@@ -51,7 +50,9 @@ export function readBytes(path: string): Buffer {
   const found = statSync(path);
   const descriptor = inheritedDescriptor(path);
   const read = () => (descriptor === undefined ? readFileSync(path) : readDescriptor(descriptor, found.isFile()));
-  return isPipe(found) ? cached(piped, `${found.dev} ${found.ino} ${descriptor ?? resolve(path)}`, read) : read();
+  return isPipe(found)
+    ? piped.getOrInsertComputed(`${found.dev} ${found.ino} ${descriptor ?? resolve(path)}`, read)
+    : read();
 }
 
 function readDescriptor(descriptor: number, isFile: boolean): Buffer {

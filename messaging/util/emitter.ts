@@ -9,8 +9,7 @@ export class Emitter<Events extends Record<string, unknown>> {
 
   /** Returns a function that removes the handler. */
   on<Name extends keyof Events>(name: Name, handler: (value: Events[Name]) => void): () => void {
-    const handlers = this.#handlers.get(name) ?? new Set();
-    this.#handlers.set(name, handlers);
+    const handlers = this.#handlers.getOrInsert(name, new Set());
     handlers.add(handler);
     return () => handlers.delete(handler);
   }

@@ -4,7 +4,6 @@
  */
 import { hash } from 'node:crypto';
 import { keyRangesIn, type Range } from './key-forms.js';
-import { cached } from './memoize.js';
 import { gap, mapTexts, replaceKeyBlocks } from './private-keys.js';
 import { secretOfEntry, secretRangesIn } from './secret-settings.js';
 
@@ -25,7 +24,7 @@ export const withMaskedKeys = (text: string): string => replaceInText(text, { ke
  */
 export function withMasks<Value>(value: Value): Value {
   const numbers = new Map<string, number>();
-  const setting: Mask = (secret) => `[secret ${cached(numbers, secret, () => numbers.size + 1)}]`;
+  const setting: Mask = (secret) => `[secret ${numbers.getOrInsertComputed(secret, () => numbers.size + 1)}]`;
   const marked = mapTexts(value, (text) =>
     text.replaceAll(/\[(?=(?:private key [\da-f]{12}|secret \d+)\])/g, '[the literal text: '),
   );

@@ -1,5 +1,6 @@
 /** Computes a value only once. The library loads this file, so it must import no package that is only bundled. */
 
+/** The method `getOrInsertComputed` of a Map, for a bounded cache that lacks it. */
 export function cached<Key extends {}, Value extends {}>(
   cache: { get(key: Key): Value | undefined; set(key: Key, value: NoInfer<Value>): unknown },
   key: Key,
@@ -15,9 +16,5 @@ export function cached<Key extends {}, Value extends {}>(
 /** Computes a value once for each object, and keeps it for as long as the object lives. */
 export function memoized<Key extends object, Value extends {}>(make: (key: Key) => Value): (key: Key) => Value {
   const known = new WeakMap<Key, Value>();
-  return (key) => {
-    const value = known.get(key) ?? make(key);
-    known.set(key, value);
-    return value;
-  };
+  return (key) => known.getOrInsertComputed(key, make);
 }

@@ -20,7 +20,6 @@ import {
 import { basename, dirname, join, sep } from 'node:path';
 import { StepError } from '../../../messaging/clients/router/config/config-handler.js';
 import { isSpareFolder } from '../../../messaging/contents/file-names.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import { type FileSet, type FileVersion, permittedOwner, readEntry, realPathOf } from '../files/file-version.js';
 import { entryAt, isBelow, type Layout, setgidBit } from '../files/folder.js';
@@ -70,7 +69,7 @@ export function withRealPaths(
   // Links below a rule's folder are never followed, so only the folder itself is resolved.
   const placeOf = (path: string): { readonly real: string; readonly top: string } => {
     const root = layout.rootOf(path);
-    const top = cached(roots, root ?? path, () => realPathOf(root ?? path));
+    const top = roots.getOrInsertComputed(root ?? path, () => realPathOf(root ?? path));
     return { real: root === undefined ? top : join(top, path.slice(root.length)), top };
   };
   const changes = new Map(Object.entries(files).map(([path, version]) => [placeOf(path).real, version]));
@@ -127,7 +126,7 @@ class StandIns {
     this.#needed = new Set(emptyFolders);
     for (const path of [...changes.keys(), ...emptyFolders])
       for (let step = path; step !== sep; step = dirname(step)) {
-        cached(this.#changed, dirname(step), () => new Set()).add(basename(step));
+        this.#changed.getOrInsertComputed(dirname(step), () => new Set()).add(basename(step));
         if (changes.get(path) || this.#needed.has(path)) this.#needed.add(dirname(step));
       }
   }

@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, unlinkSync }
 import { dirname, join } from 'node:path';
 import { syncEntry } from '../../../messaging/files/atomic-file.js';
 import { mountPoints } from '../../../messaging/files/mounts.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
 import type { FilesContext } from '../commands/commands.js';
 import { differingPaths, type FileSet, isSameVersion, realPathOf } from './file-version.js';
@@ -187,7 +186,9 @@ export class Installation {
    * The folder that holds the spares of `folder`. A subfolder that the agent has created may be removed, so its parent is used.
    */
   #homeOf(folder: string): string {
-    return cached(this.#homes, folder, () => (this.#made.has(folder) ? this.#homeOf(dirname(folder)) : folder));
+    return this.#homes.getOrInsertComputed(folder, () =>
+      this.#made.has(folder) ? this.#homeOf(dirname(folder)) : folder,
+    );
   }
 }
 
@@ -195,7 +196,7 @@ export class Installation {
 function mountPointTester(): (place: Place) => boolean {
   const mounts = new Set(mountPoints());
   const realRoots = new Map<string, string>();
-  const realOf = (root: string): string => cached(realRoots, root, () => realPathOf(root));
+  const realOf = (root: string): string => realRoots.getOrInsertComputed(root, () => realPathOf(root));
   return ({ root, target }) => mounts.has(root === undefined ? target : join(realOf(root), target.slice(root.length)));
 }
 

@@ -7,7 +7,6 @@
 import { closeSync, existsSync, linkSync, mkdirSync, readdirSync, rmdirSync, unlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { spareFolderOf } from '../../../messaging/contents/file-names.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { ignoringErrors, tryOr } from '../../../messaging/util/try-or.js';
 import { type FileSet, type FileVersion, isSameVersion, readEntry, sha256Of } from './file-version.js';
 import { entryAt, foldersOf, type Layout, openFolder, pathOfDescriptor, placeOf, reach } from './folder.js';
@@ -113,7 +112,7 @@ export class SpareFolders {
   }
 
   in(root: string | undefined, parent: string): Spares {
-    return cached(this.#all, `${root}\0${parent}`, () => new Spares(root, parent, this.#rule));
+    return this.#all.getOrInsertComputed(`${root}\0${parent}`, () => new Spares(root, parent, this.#rule));
   }
 
   close(): void {

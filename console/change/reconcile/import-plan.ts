@@ -5,7 +5,6 @@
  */
 
 import { referencesOf } from '../../../messaging/rules/model/rules.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { kinds as allKinds } from '../../../messaging/wire/kinds/index.js';
 import { canonicalJson } from '../../../messaging/wire/model/entity-hash.js';
@@ -205,7 +204,7 @@ class SetsByKind {
   readonly #sets = new Map<string, Set<string>>();
 
   of(kind: string): Set<string> {
-    return cached(this.#sets, kind, () => new Set<string>());
+    return this.#sets.getOrInsertComputed(kind, () => new Set<string>());
   }
 
   kinds(): readonly string[] {

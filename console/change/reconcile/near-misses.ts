@@ -1,6 +1,5 @@
 /** Finds the terms of a selector that fail to match a router because of a probable typo. Pure. */
 import { attributesKey, type Labels, type Term, valuesOf } from '../../../messaging/rules/model/selector.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { nearest } from '../../formats/suggest.js';
 
 export interface NearMiss<Router> {
@@ -45,12 +44,12 @@ export function nearMissesAmong<Router extends Labels>(
   const byKey = new Map<string, Router[]>();
   for (const router of routers)
     for (const key of [...Object.keys(router.tags), ...Object.keys(router.spec).map((field) => `spec.${field}`)])
-      cached(byKey, key, () => []).push(router);
+      byKey.getOrInsertComputed(key, () => []).push(router);
   const keys = [...byKey.keys()];
   const byFoldedKey = Map.groupBy(keys, folded);
   const indexes = new Map<string, ReadonlyMap<string, readonly { value: string; router: Router }[]>>();
   const byFoldedValue = (key: string) =>
-    cached(indexes, key, () =>
+    indexes.getOrInsertComputed(key, () =>
       Map.groupBy(
         (byKey.get(key) ?? []).flatMap((router) => valuesOf(router, key).map((value) => ({ value, router }))),
         ({ value }) => folded(value),

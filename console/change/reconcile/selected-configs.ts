@@ -1,7 +1,6 @@
 /** Decides which configs the selectors give to the routers of the files. Pure. */
 import { termsOf } from '../../../messaging/rules/model/selector.js';
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { cached } from '../../../messaging/util/memoize.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';
 import { typeOfConfig } from '../../../messaging/wire/kinds/config.js';
@@ -66,7 +65,7 @@ export function selectedConfigs(selections: readonly Selection[], fleet: Fleet) 
       if (winner !== undefined) return winner.config.id;
       for (const each of rivals)
         if (each.manifest === undefined && (each.reaches(set) || held === undefined || !each.stored?.selects(held)))
-          cached(withheld, each, () => []).push(manifest);
+          withheld.getOrInsertComputed(each, () => []).push(manifest);
       return [];
     });
     added.set(

@@ -90,7 +90,7 @@ function setsThatUseSelectors({ heldConfigs, routers, otherRouters }: Fleet): Re
       const tags = heldConfigs.get(id)?.tags ?? {};
       const [owner, user] = [tags[applySetTag], router.tags[applySetTag]];
       if (selectorTag in tags && owner !== undefined && user !== undefined)
-        users.set(owner, (users.get(owner) ?? new Set<string>()).add(user));
+        users.getOrInsert(owner, new Set()).add(user);
     }
   return users;
 }

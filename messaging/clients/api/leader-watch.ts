@@ -23,10 +23,8 @@ const newLeaderAnswersMs = 50;
 const watches = new WeakMap<Watched, Map<string, LeaderWatch>>();
 
 export function leaderWatchOf(connection: Watched, cluster: string): LeaderWatch {
-  const byCluster = watches.get(connection) ?? new Map<string, LeaderWatch>();
-  const watch = byCluster.get(cluster) ?? new LeaderWatch(connection, cluster);
-  watches.set(connection, byCluster.set(cluster, watch));
-  return watch;
+  const byCluster = watches.getOrInsertComputed(connection, () => new Map());
+  return byCluster.getOrInsertComputed(cluster, () => new LeaderWatch(connection, cluster));
 }
 
 class LeaderWatch {

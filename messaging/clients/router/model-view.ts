@@ -191,8 +191,7 @@ export class RouterModel implements ModelView {
 
   #put(entity: Entity): void {
     this.#entitiesSha256 = undefined;
-    const ofKind = this.#kinds.get(entity.kind) ?? new Map<string, Entity>();
-    this.#kinds.set(entity.kind, ofKind);
+    const ofKind = this.#kinds.getOrInsertComputed(entity.kind, () => new Map());
     const held = ofKind.get(entity.id);
     if (held === undefined) this.#size += 1;
     else this.#sum?.remove(held);

@@ -76,6 +76,6 @@ export class ModelOverlay implements ModelLookup {
   #indexReferences(entity: Entity): void {
     if (this.#referrers === undefined) return;
     for (const key of referencesOf(entity.kind, entity.spec).map(entityKey))
-      this.#referrers.set(key, (this.#referrers.get(key) ?? new Set<Entity>()).add(entity));
+      this.#referrers.getOrInsert(key, new Set()).add(entity);
   }
 }

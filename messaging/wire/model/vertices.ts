@@ -39,7 +39,7 @@ export class Vertices {
     const serial = this.#serial++;
     const parents = new Set<Vertex>();
     const vertex = { kind, id, serial, parents, children: childless, entity: undefined, changedAt: 0 };
-    this.byKind.set(kind, (this.byKind.get(kind) ?? new Map()).set(id, vertex));
+    this.byKind.getOrInsertComputed(kind, () => new Map()).set(id, vertex);
     this.#loose.add(vertex);
     return vertex;
   }

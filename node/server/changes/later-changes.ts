@@ -84,7 +84,7 @@ export class LaterChanges {
     if (net === undefined || row.index <= net.last.index) return;
     this.#commands.add(commandIdOf(row));
     if (row.trimmed === undefined && isDeepStrictEqual(contentAfter(row), net.before))
-      this.#restorers.set(key, (this.#restorers.get(key) ?? new Set<string>()).add(commandIdOf(row)));
+      this.#restorers.getOrInsert(key, new Set()).add(commandIdOf(row));
     const known = this.#last.get(key);
     const isLatest = known === undefined || row.index > known.index;
     if (isLatest) this.#last.set(key, row);

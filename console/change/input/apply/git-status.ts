@@ -3,7 +3,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
-import { cached } from '../../../../messaging/util/memoize.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 
@@ -77,12 +76,12 @@ export class GitStatus {
     if (top === '') return nothing;
     const scope = this.#scopes.find((each) => join(folder, sep).startsWith(each) && each.startsWith(join(top, sep)));
     const start = resolve(scope ?? top);
-    return cached(this.#listings, start, () => this.#list(start));
+    return this.#listings.getOrInsertComputed(start, () => this.#list(start));
   }
 
   /** The root of the checkout that contains this folder; empty if there is none. */
   #rootOf(folder: string): string {
-    return cached(this.#roots, folder, () => {
+    return this.#roots.getOrInsertComputed(folder, () => {
       if (existsSync(join(folder, '.git'))) return folder;
       return folder === dirname(folder) ? '' : this.#rootOf(dirname(folder));
     });
@@ -122,7 +121,7 @@ export class GitStatus {
     });
     const folders = new Map<string, string>();
     const existing = (path: string): string =>
-      cached(folders, path, () => (existsSync(path) ? path : existing(dirname(path))));
+      folders.getOrInsertComputed(path, () => (existsSync(path) ? path : existing(dirname(path))));
     return {
       tracked: new Map(index.map(({ path, mode }) => [path, mode])),
       ignored: new Set(ignored.map((path) => resolve(start, path))),
@@ -159,7 +158,7 @@ function* gapsOf(index: readonly IndexEntry[], settings: Settings): Generator<Ch
       };
     if (settings['core.ignorecase'] !== 'true') continue;
     for (let part = path; part !== dirname(part); part = dirname(part)) {
-      const other = cached(spellings, part.toLowerCase(), () => part);
+      const other = spellings.getOrInsertComputed(part.toLowerCase(), () => part);
       if (other === part) continue;
       const sentence = `git has both ${other} and ${part}, which this checkout cannot tell apart`;
       yield { path, sentence, remedy: 'Use a checkout on a file system that distinguishes case, or rename one.' };

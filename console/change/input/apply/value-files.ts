@@ -8,7 +8,6 @@ import { isText } from '../../../../messaging/contents/expand.js';
 import { namesProblem } from '../../../../messaging/contents/file-names.js';
 import { referenceValue } from '../../../../messaging/contents/references.js';
 import { readTextFile, reasonOf } from '../../../../messaging/files/text-file.js';
-import { cached } from '../../../../messaging/util/memoize.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { addBlock } from '../../../contents/known.js';
@@ -85,7 +84,9 @@ export class ValueFiles {
    */
   sort(files: readonly string[]): SortedFiles {
     const all = files.filter(isInFolder).map((file) => {
-      const { tree } = cached(this.#trees, file, () => ({ tree: tryOr(() => treeWithTags(file), undefined) }));
+      const { tree } = this.#trees.getOrInsertComputed(file, () => ({
+        tree: tryOr(() => treeWithTags(file), undefined),
+      }));
       const takes = tryOr(() => taggedPaths(tree?.documents ?? []), []).map((each) => this.#includedPaths(file, each));
       return {
         file,
@@ -133,7 +134,7 @@ export class ValueFiles {
       const real = this.#realOf(place);
       const read = () =>
         tag === '!file' ? this.#storeFile(place, real) : this.#storeFolder(place, this.#listingOf(file, path, real));
-      const { value, suspects } = cached(this.#values, tag === '!file' ? real : join(real, sep), read);
+      const { value, suspects } = this.#values.getOrInsertComputed(tag === '!file' ? real : join(real, sep), read);
       return { value, suspects: suspects.map((each) => ({ ...each, name: join(place.name, each.key ?? '') })) };
     };
   }
@@ -153,7 +154,7 @@ export class ValueFiles {
     if (!place.attempt(() => statSync(real)).isDirectory()) throw place.refusal('is not a folder');
     if (realPath(file).startsWith(join(real, sep)))
       throw place.refusal('contains the file that names it', 'Keep the delivered files in a subfolder of their own.');
-    return cached(this.#listings, real, () => place.attempt(() => listFolder(real, this.#context)));
+    return this.#listings.getOrInsertComputed(real, () => place.attempt(() => listFolder(real, this.#context)));
   }
 
   #storeFile(place: TagTarget, real: string): StoredValue {

@@ -13,7 +13,6 @@ import {
 } from '../../../../messaging/contents/blocks.js';
 import { folderDepthMax } from '../../../../messaging/contents/file-names.js';
 import { innerTarget } from '../../../../messaging/contents/links.js';
-import { cached } from '../../../../messaging/util/memoize.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 import { formatCount } from '../../../../messaging/util/words.js';
 import { type GitStatus, refuseGap } from './git-status.js';
@@ -73,7 +72,7 @@ export class FolderProblem extends Error {}
 export function cachingFolderResolver(): FolderContext['realFolder'] {
   const known = new Map<string, string>();
   const realOf = (path: string): string =>
-    cached(known, path, () =>
+    known.getOrInsertComputed(path, () =>
       realpathSync.native(path === dirname(path) ? path : `${realOf(dirname(path))}${sep}${basename(path)}`),
     );
   return realOf;

@@ -8,8 +8,6 @@
  * may use at the time of the import, so that an import never grants more access than before. Pure.
  */
 
-import { cached } from '../../../../messaging/util/memoize.js';
-
 export type RouterPolicy = {
   readonly semantic: 'AnyOf' | 'AllOf';
   /** Roles that select identities or services. */
@@ -145,7 +143,7 @@ export class RouterRoles {
   ): ReadonlySet<string> {
     const key = `${kind} ${semantic} ${roles.join(' ')}`;
     const select = () => new Set(pool.filter((each) => selects(roles, semantic, each)).map(({ id }) => id));
-    return cached(this.#selected, key, select);
+    return this.#selected.getOrInsertComputed(key, select);
   }
 }
 

@@ -1,6 +1,6 @@
 /** Adds the escape sequences for a tone to a text (ECMA-48, SGR). */
 
-import { cached, memoized } from '../../../../messaging/util/memoize.js';
+import { memoized } from '../../../../messaging/util/memoize.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { Looks, Theme } from '../../theme.js';
 
@@ -20,7 +20,7 @@ interface Sequences {
 const madeFor = memoized((_theme: Theme) => new Map<string, Sequences>());
 
 function sequencesFor(theme: Theme, tone: Tone, selected: boolean): Sequences {
-  return cached(madeFor(theme), `${tone} ${selected}`, () =>
+  return madeFor(theme).getOrInsertComputed(`${tone} ${selected}`, () =>
     sequencesOf(selected ? onSelection(theme, tone) : theme[tone]),
   );
 }

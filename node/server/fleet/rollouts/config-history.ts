@@ -167,7 +167,7 @@ export class ConfigHistory {
 
   /** Oldest first. */
   statesOf(config: string): readonly ConfigState[] {
-    return known(this.#configs, config, () => {
+    return this.#configs.getOrInsertComputed(config, () => {
       const held = this.#storage.model.get('config', config);
       return held ? [stateOf(-Infinity, config, held, undefined, [])] : [];
     });
@@ -175,7 +175,7 @@ export class ConfigHistory {
 
   /** Oldest first. */
   assignmentsOf(router: string): readonly Assignment[] {
-    return known(this.#routers, router, () => [
+    return this.#routers.getOrInsertComputed(router, () => [
       { row: -Infinity, configs: configsOf(this.#storage.model.get('router', router) ?? null) },
     ]);
   }
@@ -216,11 +216,13 @@ export class ConfigHistory {
       : entity;
     const before = type === 'created' ? null : contentBefore(row);
     if (kind === 'router') {
-      const all = known(this.#routers, id, (): Assignment[] => [{ row: -Infinity, configs: configsOf(before) }]);
+      const all = this.#routers.getOrInsertComputed(id, (): Assignment[] => [
+        { row: -Infinity, configs: configsOf(before) },
+      ]);
       all.push({ row: index, configs: configsOf(type === 'deleted' ? null : after), command });
       return;
     }
-    const all = known(this.#configs, id, () => []);
+    const all = this.#configs.getOrInsertComputed(id, () => []);
     const opaque = { id, name: entity.name, type: typeOfConfig(entity), stable: unknownData };
     const last = all.at(-1);
     if (before !== null && last?.stable.hash === undefined) {
@@ -238,12 +240,6 @@ export class ConfigHistory {
         : { row: index, ...opaque, stable: { hash: undefined, command: created } },
     );
   }
-}
-
-function known<Item>(map: Map<string, Item[]>, key: string, make: () => Item[]): Item[] {
-  const items = map.get(key) ?? make();
-  map.set(key, items);
-  return items;
 }
 
 function configsOf(router: Content | null | undefined): readonly string[] | undefined {

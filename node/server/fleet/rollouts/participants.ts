@@ -4,7 +4,6 @@ import { retiredTag, revokedTag } from '../../../../messaging/rules/registers/re
 import { allowsUnchecked } from '../../../../messaging/rules/rollout/unchecked.js';
 import { afterWrites } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
 import { subjectsAmong } from '../../../../messaging/rules/rollout-policy/untried.js';
-import { cached } from '../../../../messaging/util/memoize.js';
 import { nthRequestId } from '../../../../messaging/wire/identifiers.js';
 import { configIdsOf, nextOfConfig, rulesType, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
 import { type Windows, windowsOf } from '../../../../messaging/wire/kinds/window.js';
@@ -137,7 +136,7 @@ function changesIn(stage: Stage) {
   // The tags of a shared config are written with the last stage, but take effect from the first stage.
   const unchecked = new Map<string, boolean>();
   const isUncheckedAllowed = (id: string): boolean =>
-    cached(unchecked, id, () => {
+    unchecked.getOrInsertComputed(id, () => {
       const held = [model.get('config', id) ?? []].flat();
       return afterWrites(held, writesOf('config', id)).some(({ tags }) => allowsUnchecked(tags));
     });

@@ -217,11 +217,7 @@ function* crossOver({ graph, log }: Tracked, { to, changes }: TransitionRecord):
   const restored = new Map<string, (Delta | null)[]>();
   for (const change of changes) {
     for (const { routers, delta } of yield* applyChange(graph, change)) {
-      for (const router of routers) {
-        const deltas = restored.get(router) ?? [];
-        restored.set(router, deltas);
-        deltas.push(delta);
-      }
+      for (const router of routers) restored.getOrInsert(router, []).push(delta);
       yield routers.length;
     }
   }
