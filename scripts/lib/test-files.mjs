@@ -1,7 +1,7 @@
 // Lists the files that AVA runs for a tier.
 //
-// AVA starts a process for each file, which costs more than most unit tests do. Synchronous tests without hooks cannot
-// disturb each other, so such files are imported by one file for each part, and share its process.
+// AVA starts a process for each file, which costs more than most unit tests do. The files of a part therefore share
+// one process, unless their tests could disturb each other there.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { root } from './say.mjs';
@@ -14,8 +14,16 @@ export const builtFrom = (source) => path.join('dist', source.replace(/\.tsx?$/,
 
 const built = (file) => builtFrom(path.join('test', file));
 
-const isSynchronous = (file) =>
-  !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(root, built(file)), 'utf8'));
+const hooks = /\btest\.(before|after)/;
+/** What shows that asynchronous tests need an order, or depend on the time, the state of the process, or other processes. */
+const needsOwnProcess =
+  /\bserial\b|\bprocess\.(env|chdir|on|umask)|\bmock\b|setTimeout|\b(sleep|eventually)\b|performance\.|support\/(process|nats|cluster|cli)\.js|^(const .*)?await /m;
+
+function sharesProcess(file) {
+  const text = readFileSync(path.join(root, built(file)), 'utf8');
+  if (hooks.test(text)) return false;
+  return !/\b(async|await)\b/.test(text) || (file.startsWith('unit/') && !needsOwnProcess.test(text));
+}
 
 /** The part that a file tests, such as `unit-node-server`. */
 const partOf = (file) => path.dirname(file).split('/').slice(0, 3).join('-');
@@ -53,8 +61,8 @@ export function longFiles(sources) {
 /** The same for the quick tier. */
 export function quickFiles() {
   const all = sourcesOf('quick');
-  const shared = [...Map.groupBy(all.filter(isSynchronous), partOf)].map(([part, files]) => importAll(part, files));
+  const shared = [...Map.groupBy(all.filter(sharesProcess), partOf)].map(([part, files]) => importAll(part, files));
   // In this order, the slow files of `system` start before the short ones of `unit`.
-  const separate = all.filter((file) => !isSynchronous(file));
+  const separate = all.filter((file) => !sharesProcess(file));
   return { together: [...shared, ...separate.map(built)], systemd: [], alone: [] };
 }
