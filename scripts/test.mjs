@@ -31,6 +31,7 @@ const env = {
   // Scripts that tests start find the same Node.
   PATH: [path.dirname(node.file), process.env.PATH].join(path.delimiter),
   QUORATE_TEST_SEED: String(seed),
+  QUORATE_TEST_QUICK: selection.isQuick ? '1' : undefined,
   // Unset, because a tour in the manual exports this variable in the developer's shell.
   QUORATE_CONFIG: undefined,
   // A set-up writes at once. A test of the defaults gives `productDefaults`.

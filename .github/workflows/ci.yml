@@ -41,7 +41,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [cluster, routers, nats, console, faults, hosts, pods, package, releases]
+        suite: [units, cluster, routers, nats, console, faults, hosts, pods, package, releases]
     steps:
       - uses: actions/checkout@v4
         with:

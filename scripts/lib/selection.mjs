@@ -6,7 +6,12 @@ const optionWithValue = /^(-[mcT]|--match|--concurrency|--timeout)$/;
 
 function ofSuites(names) {
   const sources = sourcesOf('long').filter((file) => names.includes(suitesOf(file)[0]));
-  return { files: () => longFiles(sources), tools: names.flatMap((name) => suites[name].tools), drawsSeed: true };
+  const files = () => {
+    const long = longFiles(sources);
+    const quick = names.some((name) => suites[name].hasQuickTier) ? quickFiles().together : [];
+    return { ...long, together: [...long.together, ...quick] };
+  };
+  return { files, tools: names.flatMap((name) => suites[name].tools), drawsSeed: true };
 }
 
 /** Returns the set of tests that the first arguments name, and the other arguments. Undefined for an unknown suite. */
@@ -22,7 +27,13 @@ function setOf(args) {
         ? { ...ofSuites([rest[0]]), script: `npm run suite ${rest[0]} --`, rest: rest.slice(1) }
         : undefined;
     default:
-      return { files: quickFiles, tools: ['etcd-cases'], script: 'npm test --', rest: args };
+      return {
+        files: quickFiles,
+        tools: ['etcd-cases'],
+        script: 'npm test --',
+        rest: args,
+        isQuick: args.length === 0,
+      };
   }
 }
 
@@ -39,8 +50,16 @@ function runsOf({ files, rest, options = [] }) {
   return [...first, [...options, ...together], ...alone.map((file) => [file])];
 }
 
-/** Returns `{ runs, tools, script, drawsSeed }`, or undefined if the arguments name an unknown suite. */
+/** Returns `{ runs, tools, script, drawsSeed, isQuick }`, or undefined if the arguments name an unknown suite. */
 export function select(args) {
   const set = setOf(args);
-  return set && { runs: runsOf(set), tools: set.tools, script: set.script, drawsSeed: set.drawsSeed === true };
+  return (
+    set && {
+      runs: runsOf(set),
+      tools: set.tools,
+      script: set.script,
+      drawsSeed: set.drawsSeed === true,
+      isQuick: set.isQuick === true,
+    }
+  );
 }

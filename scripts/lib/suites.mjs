@@ -5,6 +5,8 @@ const otherServers = ['nats-server-2.9', 'nats-server-newest'];
 
 /** A suite has the long tests of its `folders`. Set-up fetches its `tools` first. */
 export const suites = {
+  // It also runs the quick tier, with all the draws and cases of which `npm test` takes a sample.
+  units: { folders: ['unit'], tools: ['etcd-cases'], hasQuickTier: true },
   cluster: {
     folders: [
       'core',
@@ -76,6 +78,7 @@ export const gate = {
     'project/package/versions.long.test.ts',
     // Real processes. The quick tier has the other tests of the README's five failures.
     'system/membership/membership.long.test.ts',
+    'system/membership/baseline.long.test.ts',
     'system/recovery/recover.long.test.ts',
     'system/security/permissions.long.test.ts',
     // Each check of `console/change/write`, with each command and dialog.

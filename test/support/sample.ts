@@ -21,6 +21,16 @@ export function sampleOf<Case>(
   return cases.filter((_, place) => chosen.includes(place));
 }
 
+/** True while `npm test` runs the whole quick tier. The suite `units`, and a run of named files, make every draw. */
+const isQuick = process.env['QUORATE_TEST_QUICK'] === '1' && !runsAll;
+
+/** The number of draws of a costly test in the quick tier: a fifth of `whole` in `npm test`. */
+export const quickCount = (whole: number): number => (isQuick ? Math.ceil(whole / 5) : whole);
+
+/** The cases of a costly enumeration in the quick tier: a fifth of them in `npm test`. */
+export const quickSample = <Case>(cases: readonly Case[]): readonly Case[] =>
+  sampleOf(cases, quickCount(cases.length), { all: !isQuick });
+
 export type Declare = (title: string, run: Implementation<[]>) => void;
 
 /** Reports a test as skipped, with the reason in its title. */

@@ -1,4 +1,5 @@
 /** The functions of the host's script that delete an installation, run on stand-in folders. */
+
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -6,6 +7,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { checkoutRoot } from '../../support/checkout.js';
+import { quickCount } from '../../support/sample.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
 
@@ -44,7 +46,7 @@ onLinux('added and changed files are kept whatever their names, and only those',
     assert.match(notice, /^Kept in .*quorate\.kept-/m);
     assert.deepEqual(kept.sort(), ['deploy/site.jq', ...names.map((each) => `docs/${each}`)].sort());
   });
-  await t.notThrowsAsync(fc.assert(property, drawn(20)));
+  await t.notThrowsAsync(fc.assert(property, drawn(quickCount(20))));
 });
 
 onLinux('an untouched archive leaves nothing, one without a list stays whole, and no link is followed', (t) => {

@@ -28,8 +28,10 @@ test('every long test belongs to exactly one suite, which runs it', (t) => {
     'add the folder to a suite in scripts/lib/suites.mjs',
   );
   t.deepEqual(suitesOf('system/router-unknown/a.long.test.ts'), []);
-  t.is(new Set(names.flatMap((name) => filesRunBy('--suite', name))).size, longTier.length);
-  t.is(filesRunBy('--long').length, longTier.length);
+  const quick = filesRunBy();
+  t.deepEqual(filesRunBy('--suite', 'units').slice(-quick.length), quick);
+  t.is(new Set(names.flatMap((name) => filesRunBy('--suite', name))).size, longTier.length + quick.length);
+  t.is(filesRunBy('--long').length, longTier.length + quick.length);
   t.is(select(['--suite', 'unknown']), undefined);
 });
 
@@ -39,6 +41,14 @@ test('the files of the gate exist, and it runs the tests of the five failures th
   const named = read('README.md').match(/[\w/.-]+\.test\.ts/g) ?? [];
   t.true(named.length >= 5);
   for (const file of named) t.true(inGate.includes(`system/${file}`), file);
+});
+
+test('only a run of the whole quick tier takes its samples', (t) => {
+  const runs = [[], ['test/a.test.ts'], ['--gate'], ['--suite', 'units']];
+  t.deepEqual(
+    runs.map((args) => select(args).isQuick),
+    [true, false, false, false],
+  );
 });
 
 test('only suites draw a seed', (t) => {

@@ -26,6 +26,7 @@ import {
 import { decideStage } from '../../../node/server/fleet/rollouts/stage-decision.js';
 import { type StageDecision, wholeChange } from '../../../node/server/fleet/rollouts/stage-state.js';
 import { firstStage, written } from '../../support/reports.js';
+import { quickSample } from '../../support/sample.js';
 import { able, changeOf, config, reporting, router } from './plan-fixtures.js';
 
 type Status = 'well' | 'sick' | 'rejecting' | 'offline';
@@ -360,7 +361,7 @@ export const keepsPromises = test.macro({
     `with the stages ${stages} and a tolerance of ${tolerate}, every rollout keeps its promises`,
   exec(t, sizes: number[], stages: string, tolerate: string) {
     const tried: Record<string, number> = {};
-    const fleets = sizes.flatMap((size) => fleetsOf(size));
+    const fleets = quickSample(sizes.flatMap((size) => fleetsOf(size)));
     t.deepEqual(fleets.flatMap((fleet) => brokenPromises(fleet, stages, tolerate, tried)).slice(0, 10), []);
     t.is(Object.keys(tried).length, tolerate === '0' ? 3 : 2);
     t.log(fleets.length, 'fleets', tried);

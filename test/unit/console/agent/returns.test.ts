@@ -7,6 +7,7 @@ import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import * as fc from 'fast-check';
+import { quickCount } from '../../../support/sample.js';
 import { drawn } from '../../../support/texts.js';
 import { GuardedSite, type Listing, listingOf, probationMs } from './guarded-site.js';
 
@@ -253,7 +254,7 @@ test('after any changes, undos, aborts, edits, restarts, kills and a full disk, 
     }
   });
   // The cause has the difference.
-  await fc.assert(property, drawn(80)).catch((error: Error) =>
+  await fc.assert(property, drawn(quickCount(80))).catch((error: Error) =>
     t.fail(`${error.message}
 ${error.cause}`),
   );

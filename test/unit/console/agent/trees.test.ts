@@ -1,4 +1,5 @@
 /** Stored folders with links, executable files and empty subfolders arrive on a real disk. The system judges each link. */
+
 import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -8,6 +9,7 @@ import type { ApplyRule } from '../../../../console/agent/rules/rule.js';
 import { noConfig } from '../../../../messaging/clients/router/config/guard-state.js';
 import { verifiedBlocks } from '../../../../messaging/contents/read.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
+import { quickCount } from '../../../support/sample.js';
 import { testSeed } from '../../../support/seed.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { emptyFolder, executable, link, readTree, storeTree, type Tree, writeTree } from '../../../support/trees.js';
@@ -134,9 +136,9 @@ for (const linksTo of [[], ['/']])
         t.deepEqual(tree(), byHand);
       },
     );
-    await fc.assert(property, { seed: testSeed(), numRuns: 120 });
+    await fc.assert(property, { seed: testSeed(), numRuns: quickCount(120) });
     t.log(seen);
-    t.true(seen.rejected > 0 && seen.withLinks > 0 && seen.accepted > 50);
+    t.true(seen.rejected > 0 && seen.withLinks > 0 && seen.accepted > quickCount(50));
   });
 
 test('a link is judged by where it leads, and the rejection names the key that would allow it', async (t) => {
@@ -204,7 +206,7 @@ test('a site whose files were taken over follows drawn trees as an empty site do
       Object.keys(wanted).some((name) => Object.keys(byHand).some((each) => each.startsWith(`${name}/`))),
     );
   });
-  await fc.assert(property, { seed: testSeed(), numRuns: 80 });
+  await fc.assert(property, { seed: testSeed(), numRuns: quickCount(80) });
   t.log({ replaced });
   t.true(replaced > 0);
 });

@@ -2,6 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { parseSets } from '../../../../console/change/flows/input.js';
 import { yamlDocuments } from '../../../../console/formats/yaml/typed-yaml.js';
+import { quickCount } from '../../../support/sample.js';
 import { drawn } from '../../../support/texts.js';
 
 function remarksOn(text: string): string {
@@ -41,7 +42,7 @@ test('no remark on a file or on --set quotes a drawn password', async (t) => {
     ];
     t.notRegex(said.join('\n'), /hunter2/);
   });
-  await fc.assert(property, drawn(1_000));
+  await fc.assert(property, drawn(quickCount(1_000)));
 });
 
 test('a remark on another value near a secret still quotes that value', (t) => {

@@ -1,4 +1,5 @@
 /** Every writer is paired with its readers, and no pair may change a text. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -30,6 +31,7 @@ import { readContexts, storeContext } from '../../../../console/session/contexts
 import { decodeText } from '../../../../messaging/files/text-file.js';
 import type { Entity } from '../../../../messaging/index.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
+import { quickCount } from '../../../support/sample.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { drawn, fileText } from '../../../support/texts.js';
 
@@ -55,7 +57,7 @@ function forTexts(title: string, runs: number, check: (text: string) => unknown)
     t.notThrowsAsync(
       fc.assert(
         fc.asyncProperty(fileText, async (text) => void (await check(text))),
-        drawn(runs),
+        drawn(quickCount(runs)),
       ),
     ),
   );

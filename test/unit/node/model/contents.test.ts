@@ -13,6 +13,7 @@ import { SqliteModelStore } from '../../../../node/storage/model/model-store.js'
 import { inShort, Model, stamp } from '../../../core/model/support.js';
 import { contentProblems } from '../../../support/memory-content-store.js';
 import { MemoryModelStore } from '../../../support/memory-model-store.js';
+import { quickCount } from '../../../support/sample.js';
 import { testSeed } from '../../../support/seed.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 import { schemaSha256, storeTree } from '../../../support/trees.js';
@@ -195,5 +196,5 @@ test('after drawn uploads, changes and collections, the counts are right, and SQ
     t.is(sqlite.contents.totalBytes(), 0);
     sqlite.close();
   });
-  t.notThrows(() => fc.assert(property, { seed: testSeed(), numRuns: 15 }));
+  t.notThrows(() => fc.assert(property, { seed: testSeed(), numRuns: quickCount(15) }));
 });

@@ -1,4 +1,5 @@
 /** Tests the result of a recovery from one directory, and that a crash leaves either the old state or the new one. */
+
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,6 +18,7 @@ import {
   survivor,
 } from '../../../core/storage/recover-support.js';
 import { startProcess } from '../../../support/process.js';
+import { quickSample } from '../../../support/sample.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 // Run the tests serially, so that they reuse one storage worker thread.
@@ -185,7 +187,7 @@ const steps: readonly (readonly [RecoverStep, 'old' | 'new'])[] = [
 ];
 const child = fileURLToPath(new URL('./recover-process.js', import.meta.url));
 
-for (const [step, expected] of steps) {
+for (const [step, expected] of quickSample(steps)) {
   test(`a recovery that is killed after the step "${step}" leaves the complete ${expected} state`, async (t) => {
     const directory = temporaryDirectory('killed');
     const storage = await survivor(directory);

@@ -1,4 +1,5 @@
 /** A rule with a folder, on a real disk: drawn changes, drawn names, and what `check` sees. */
+
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import path from 'node:path';
@@ -9,6 +10,7 @@ import { ManagedFiles } from '../../../../../console/agent/managed-files.js';
 import type { ApplyRule } from '../../../../../console/agent/rules/rule.js';
 import { noConfig } from '../../../../../messaging/clients/router/config/guard-state.js';
 import { hasRealPaths } from '../../../../support/namespaces.js';
+import { quickCount } from '../../../../support/sample.js';
 import { testSeed } from '../../../../support/seed.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 import { never } from '../../../../system/agent/support/machine.js';
@@ -86,7 +88,7 @@ function site(byHand: Tree = {}, more: (at: (name: string) => string) => Partial
   };
 }
 
-const drawn = { seed: testSeed(), numRuns: 40 };
+const drawn = { seed: testSeed(), numRuns: quickCount(40) };
 const isBelowOther = (name: string, names: readonly string[]) => names.some((other) => name.startsWith(`${other}/`));
 const treeOf = (names: readonly string[], texts: readonly string[]) =>
   fc
@@ -127,7 +129,7 @@ test('no name reaches outside the folder', async (t) => {
       [{ secret: 'kept' }, ['conf d', 'outside']],
     );
   });
-  await fc.assert(property, { ...drawn, numRuns: 150 });
+  await fc.assert(property, { ...drawn, numRuns: quickCount(150) });
 });
 
 test('a subfolder that becomes a link after the check is not followed, to write or to delete', async (t) => {

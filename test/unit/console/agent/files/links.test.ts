@@ -1,8 +1,10 @@
 /** An original belongs to the real file, whichever links lead to it. */
+
 import assert from 'node:assert';
 import * as fs from 'node:fs';
 import test from 'ava';
 import * as fc from 'fast-check';
+import { quickCount } from '../../../../support/sample.js';
 import { drawn } from '../../../../support/texts.js';
 import { GuardedSite, type Listing, listingOf, probationMs } from '../guarded-site.js';
 
@@ -136,7 +138,7 @@ for (const [title, form] of Object.entries(forms))
     });
     await fc
       .assert(property, {
-        ...drawn(30),
+        ...drawn(quickCount(30)),
         examples: [
           [
             [

@@ -11,6 +11,7 @@ import { storedSelector, withSelector } from '../../../../../console/model-files
 import { certificateLines } from '../../../../../console/presentation/certificates.js';
 import { configIdsOf } from '../../../../../messaging/wire/kinds/config.js';
 import { checkoutRoot } from '../../../../support/checkout.js';
+import { quickCount } from '../../../../support/sample.js';
 import { temporaryDirectory } from '../../../../support/temporary-directory.js';
 import { drawn } from '../../../../support/texts.js';
 import {
@@ -53,7 +54,7 @@ test('each router has its own config, or else the only one that selects it, in a
       t.deepEqual(planOf(entities.toReversed(), after).steps, []);
     },
   );
-  await fc.assert(property, drawn(100));
+  await fc.assert(property, drawn(quickCount(100)));
 });
 
 test('the advised exclusion ends a conflict', (t) => {
@@ -126,7 +127,7 @@ test('after all files, any part of them changes nothing, and neither does what t
     const printed = after.filter(({ name }) => part.some((each) => each.name === name)).map(asPrinted);
     t.deepEqual(planOf(printed, after).steps, []);
   });
-  await fc.assert(property, drawn(150));
+  await fc.assert(property, drawn(quickCount(150)));
 });
 
 test('the files of changed and new routers alone give the same model as all files', async (t) => {
@@ -137,7 +138,7 @@ test('the files of changed and new routers alone give the same model as all file
     const { after } = planOf([...configs, ...steady, ...shopsOf(first)]);
     t.deepEqual(planOf(shopsOf(second), after).after, planOf([...configs, ...steady, ...shopsOf(second)], after).after);
   });
-  await fc.assert(property, drawn(150));
+  await fc.assert(property, drawn(quickCount(150)));
 });
 
 test('a router alone loses a config that it no longer matches, that is pruned, or that it replaces', (t) => {
@@ -186,7 +187,7 @@ test('a model without stored selectors gets them, and nothing else', async (t) =
       );
     }
   });
-  await fc.assert(property, drawn(100));
+  await fc.assert(property, drawn(quickCount(100)));
 });
 
 test('a stored selector does not reach into the folder of another team', (t) => {

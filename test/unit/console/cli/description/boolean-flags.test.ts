@@ -1,10 +1,12 @@
 /** No boolean flag of any command is taken for its opposite. */
+
 import test from 'ava';
 import { commands, root } from '../../../../../console/cli/commands/index.js';
 import { outputSettings } from '../../../../../console/cli/config/common.js';
 import { resolveSettings } from '../../../../../console/cli/config/resolve.js';
 import { parseLine } from '../../../../../console/cli/description/parse.js';
 import { toQuorateError } from '../../../../../messaging/wire/errors.js';
+import { quickSample } from '../../../../support/sample.js';
 
 const read = (line: string) => parseLine(line.split(' '), root, commands);
 
@@ -23,7 +25,7 @@ const meanings = [
 ];
 
 test('every boolean flag and variable of every command takes the usual spellings, and refuses other values', (t) => {
-  for (const command of commands) {
+  for (const command of quickSample(commands)) {
     const family = commands.filter(({ path }) => path.every((word, at) => command.path[at] === word));
     const settings = [...Object.values(command.settings), ...Object.values(outputSettings)];
     for (const setting of settings.filter((each) => each.flag && each.placeholder === undefined)) {

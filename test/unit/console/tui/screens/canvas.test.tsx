@@ -1,4 +1,5 @@
 /** The rows that the console composes and writes, compared with Ink's own drawing, which the golden frames show. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
@@ -11,6 +12,7 @@ import { needsFrame } from '../../../../../console/tui/screens/terminal/frames.j
 import { RowWriter } from '../../../../../console/tui/screens/terminal/row-writer.js';
 import type { State } from '../../../../../console/tui/state/state.js';
 import { checkoutRoot } from '../../../../support/checkout.js';
+import { quickSample } from '../../../../support/sample.js';
 import { frameOf } from '../../../../ui/console/frame.js';
 import { kept } from '../../../../ui/console/golden.js';
 import { scenes, sizes } from '../../../../ui/console/scenes.js';
@@ -32,7 +34,7 @@ function composed(state: State): string {
 
 for (const size of [{ columns: 40, rows: 12 }, ...sizes]) {
   test(`the canvas shows every scene as Ink draws it at ${size.columns}x${size.rows}`, (t) => {
-    for (const [name, make] of Object.entries(scenes)) {
+    for (const [name, make] of quickSample(Object.entries(scenes))) {
       const state = make(size);
       t.is(kept(composed(state)), kept(frameOf(state)), name);
     }

@@ -1,4 +1,5 @@
 /** The first screen of the dialogs at 80x24, for the plans that the real checks make. */
+
 import test from 'ava';
 import { beginWorkflow } from '../../../../../console/tui/state/actions/workflow.js';
 import { consoleRemedy } from '../../../../../console/tui/state/remedies.js';
@@ -7,6 +8,7 @@ import type { ProgressView } from '../../../../../messaging/wire/schemas/status.
 import { planFrom } from '../../../../../node/workflows/engine/plan.js';
 import { recorded } from '../../../../../node/workflows/engine/record.js';
 import { all, healthy, join, remove, whole } from '../../../../core/workflows/check-cases.js';
+import { quickSample } from '../../../../support/sample.js';
 import { alertEvent, answerOf, healthyState, stateAfter } from '../../../../ui/console/fixtures.js';
 import { frameOf } from '../../../../ui/console/frame.js';
 
@@ -49,7 +51,7 @@ for (const [cause, progress, remedy] of [
   });
 
 test('the first screen of every plan has its verdict and its first advice, or counts what it hides', (t) => {
-  for (const [outcome, parameters, change] of Object.values(all).flat()) {
+  for (const [outcome, parameters, change] of quickSample(Object.values(all).flat())) {
     const plan = planFrom(parameters, { ...whole(parameters), ...change });
     const screen = firstScreen(plan);
     t.is(screen.includes('Refused'), !plan.mayRun, screen);

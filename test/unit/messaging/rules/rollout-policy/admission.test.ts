@@ -9,6 +9,7 @@ import { admitRollout, type ProposedRollout } from '../../../../../messaging/rul
 import { checkPolicy } from '../../../../../messaging/rules/rollout-policy/settings.js';
 import type { CurrentPolicy } from '../../../../../messaging/wire/schemas/rollout-policy.js';
 import type { PlannedWrite } from '../../../../../messaging/wire/schemas/stages.js';
+import { quickCount } from '../../../../support/sample.js';
 import { able, changeOf, config, entity, reporting, router } from '../../../../system/rollouts/plan-fixtures.js';
 
 const policy: CurrentPolicy = { stages: '1,50%,100%', bakeMs: 1_000, allowance: { limit: 1, used: [] } };
@@ -139,7 +140,7 @@ test("the plan for a policy's own stages is always admitted", async (t) => {
       );
     },
   );
-  await t.notThrowsAsync(async () => fc.assert(property, { numRuns: 500, seed: 1 }));
+  await t.notThrowsAsync(async () => fc.assert(property, { numRuns: quickCount(500), seed: 1 }));
 });
 
 test('a plan cannot give routers other data than its canaries have tried', (t) => {

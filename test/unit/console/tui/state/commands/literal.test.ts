@@ -1,4 +1,5 @@
 /** Enter takes exactly the typed name, in every command that changes something. */
+
 import assert from 'node:assert/strict';
 import test from 'ava';
 import * as fc from 'fast-check';
@@ -15,6 +16,7 @@ import { placeOf } from '../../../../../../console/tui/state/state.js';
 import { noMemberReason } from '../../../../../../messaging/rules/health/advise/no-member.js';
 import { leaderOrStandalone, membersOf } from '../../../../../../messaging/rules/health/judge/members.js';
 import { shellCommands } from '../../../../../../messaging/rules/health/word/commands.js';
+import { quickCount } from '../../../../../support/sample.js';
 import { drawn } from '../../../../../support/texts.js';
 import {
   answerOf,
@@ -110,7 +112,7 @@ test('a typed name selects the command with that name, or none', async (t) => {
       }
     },
   );
-  await fc.assert(property, drawn(40));
+  await fc.assert(property, drawn(quickCount(40)));
   t.is(
     [...verbs].sort().join(' '),
     'cancel delete demote edit join kill promote remove replace reset restore resume snapshot start transfer upgrade',

@@ -1,10 +1,12 @@
 /** Every workflow can be found in the palette, and an exact name never opens something else. */
+
 import test from 'ava';
 import { verbOf } from '../../../../../../console/tui/state/commands/command.js';
 import { paletteCommands } from '../../../../../../console/tui/state/commands/palette.js';
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../../../../console/tui/state/state.js';
 import { workflows } from '../../../../../../node/workflows/all.js';
+import { quickSample } from '../../../../../support/sample.js';
 import {
   blankStatus,
   degradedState,
@@ -25,7 +27,7 @@ const verbsIn = (state: State, text: string): string[] => paletteCommands(state,
 test('in every scene, the palette lists every workflow, and a verb selects only itself', (t) => {
   const states = Object.values(scenes).map((make) => make(size));
   const verbs = new Set(states.flatMap((state) => verbsIn(state, ' ')));
-  for (const state of states) {
+  for (const state of quickSample(states)) {
     const listed = verbsIn(state, ' ');
     t.deepEqual(
       [...Object.keys(workflows), 'recover'].filter((name) => !listed.includes(name)),

@@ -1,4 +1,5 @@
 /** Commands that are typed in one burst, while the lists that hold their targets are late or lost. */
+
 import test from 'ava';
 import { commandsOf, runCommand } from '../../../../../../console/tui/state/commands/index.js';
 import { preparingOf } from '../../../../../../console/tui/state/data/snapshots.js';
@@ -7,6 +8,7 @@ import type { Message } from '../../../../../../console/tui/state/messages.js';
 import { unread } from '../../../../../../console/tui/state/poll.js';
 import type { State } from '../../../../../../console/tui/state/state.js';
 import type { SnapshotView } from '../../../../../../messaging/wire/schemas/api.js';
+import { quickSample } from '../../../../../support/sample.js';
 import {
   answerOf,
   at,
@@ -75,8 +77,9 @@ test('every command means the same after a late answer, and is never denied afte
     'verify',
     'watch',
   ]);
-  for (const { id } of all) t.is(answered(id).view.history.at(-1), id);
-  for (const { id } of all.filter((each) => !fetched.includes(each))) t.is(unanswered(id).view.history.at(-1), id);
+  for (const { id } of quickSample(all)) t.is(answered(id).view.history.at(-1), id);
+  for (const { id } of quickSample(all.filter((each) => !fetched.includes(each))))
+    t.is(unanswered(id).view.history.at(-1), id);
   for (const command of fetched) {
     t.is(answered(command.id).view.overlay?.kind, runCommand(informed, command)[0].view.overlay?.kind, command.id);
     t.regex(frameOf(unanswered(command.id)), /Unknown: no match so far/, command.id);

@@ -1,4 +1,5 @@
 /** The tab bar, the use of the overview's room, folded elections, and the plurals of kinds. */
+
 import test from 'ava';
 import { remapped } from '../../../../../../console/tui/key-bindings-file.js';
 import { goTo, mainScreens, screenTitles } from '../../../../../../console/tui/state/input/navigation.js';
@@ -6,6 +7,7 @@ import { foldedEvents } from '../../../../../../console/tui/state/lists/folded-e
 import { reduceAll } from '../../../../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../../../../console/tui/state/state.js';
 import { tabsOf } from '../../../../../../console/tui/state/tabs.js';
+import { quickSample } from '../../../../../support/sample.js';
 import {
   clusterEvent,
   degradedState,
@@ -28,7 +30,7 @@ function clickOn(state: State, text: string): State {
 }
 
 test('the tabs fit into one row in the order of their keys, with the open screen and every badge, which moves no tab', (t) => {
-  for (const { screen } of mainScreens) {
+  for (const { screen } of quickSample(mainScreens)) {
     const [state] = goTo(degradedState(), screen);
     const tabsAt = (columns: number) => tabsOf({ ...state, size: { columns, rows: 24 } });
     const all = tabsAt(200);

@@ -3,6 +3,7 @@
  * lost, links are cut, and processes restart with their disks. A cluster counts as serving if a majority of one plan's
  * controllers reach each other.
  */
+
 import test from 'ava';
 import type { NatsConnection } from '../../../../../../messaging/nats/connection.js';
 import type { NodeStatus } from '../../../../../../messaging/wire/schemas/status.js';
@@ -19,8 +20,9 @@ import { metaAt } from '../../../../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../../../../core/workflows/world.js';
 import { fakeContext, type Given } from '../../../../../support/context.js';
 import { type Random, seededRandom } from '../../../../../support/random.js';
+import { quickCount } from '../../../../../support/sample.js';
 
-const worlds = 300;
+const worlds = quickCount(300);
 const troubleMs = 20_000;
 const calmMs = 40_000;
 

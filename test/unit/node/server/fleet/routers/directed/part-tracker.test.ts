@@ -1,4 +1,5 @@
 /** What the controllers work out for directed routers, compared with the definition of a part. */
+
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import { Broadcasts } from '../../../../../../../messaging/clients/router/sync/broadcasts.js';
@@ -11,6 +12,7 @@ import { PartTracker } from '../../../../../../../node/server/fleet/routers/dire
 import { serviceLimits } from '../../../../../../../node/server/fleet/routers/limits.js';
 import { partsOf } from '../../../../../../support/parts.js';
 import { seededRandom } from '../../../../../../support/random.js';
+import { quickCount } from '../../../../../../support/sample.js';
 import { randomChange, routerIds } from '../../../../../../system/router/support/random-changes.js';
 import { ModelSource, Replica, sorted } from '../../../../../../system/router/support/source.js';
 
@@ -37,7 +39,7 @@ function deltaBetween(before: readonly Entity[], after: readonly Entity[]) {
 }
 
 test('each router gets exactly the difference of its part, also from a controller that started later', async (t) => {
-  for (let seed = 1; seed <= 12; seed += 1) {
+  for (let seed = 1; seed <= quickCount(12); seed += 1) {
     const [source, random] = [new ModelSource(), seededRandom(seed)];
     const [early, late] = [trackerOf(source), trackerOf(source)];
     await early.catchUp();
@@ -66,7 +68,7 @@ test('each router gets exactly the difference of its part, also from a controlle
 });
 
 test('after a restore, a router learns of no entity that is in neither its old part nor its new one', async (t) => {
-  for (let seed = 1; seed <= 40; seed += 1) {
+  for (let seed = 1; seed <= quickCount(40); seed += 1) {
     const [source, random] = [new ModelSource(), seededRandom(seed)];
     const { tracker, catchUp } = trackerOf(source);
     const change = (): readonly Entity[] => {
