@@ -54,11 +54,13 @@ function readArguments() {
     console.log(usage);
     process.exit(0);
   }
-  const [folder = root, ...others] = given.positionals;
+  // npm runs a script in the root of the checkout, wherever it was called.
+  const resolve = (each) => path.resolve(process.env.INIT_CWD ?? '.', each);
+  const [folder = root, ...others] = given.positionals.map(resolve);
   if (others.length > 0) fail(`give only one folder\n${usage}`, 2);
   // Without the two hyphens, npm takes `--node` for its own option, and passes only the path on.
   if (statSync(folder, { throwIfNoEntry: false })?.isFile()) fail(`${folder} is a file, not a folder\n${usage}`, 2);
-  const nodes = (given.values.node ?? [process.execPath]).map((file) => ({ file, ...inspectNode(file) }));
+  const nodes = (given.values.node?.map(resolve) ?? [process.execPath]).map((file) => ({ file, ...inspectNode(file) }));
   for (const { file, problem, architecture } of nodes) {
     if (problem !== undefined)
       fail(
@@ -68,7 +70,7 @@ function readArguments() {
     if (nodes.filter((each) => each.architecture === architecture).length > 1)
       fail(`two Nodes are for ${architecture}; give one for each architecture.`, 2);
   }
-  return { destination: path.resolve(folder), nodes };
+  return { destination: folder, nodes };
 }
 
 /** Node's makers put its licence next to `bin`. An installation that has only the program gets a reference to the text. */

@@ -43,6 +43,12 @@ for (const [what, change, cause] of [
     refuses(t, ['--node', fileOf(change(readFileSync(process.execPath, 'latin1')))], cause),
   );
 
+test('a relative path counts from the folder in which npm was called', async (t) => {
+  const cwd = path.join(checkoutRoot, 'docs');
+  const { stderr } = await runProcess('npm', ['run', 'archive', '--', '--node', 'README.md'], { cwd });
+  t.regex(stderr, /docs\/README\.md is not a whole program/);
+});
+
 withOfficialNode('a slip in the arguments is named', async (t) => {
   await refuses(t, ['--node', '/no/such/node'], /cannot be read \(ENOENT\)/);
   await refuses(t, ['--node', checkoutRoot], /cannot be read \(EISDIR\).*bin\/node/);
