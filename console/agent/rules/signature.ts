@@ -1,7 +1,7 @@
 /** Verifies the signature of delivered rules with OpenSSH's `ssh-keygen`, as git does for a signed commit. */
 import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { readTextFile } from '../../../messaging/files/text-file.js';
-import { localTimeAt } from '../../../messaging/util/time-zone.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
 
 export interface SignedRules {
@@ -75,7 +75,7 @@ export async function checkSignature(signed: SignedRules): Promise<string> {
 export async function verifySignature(signed: SignedRules, signers: string, at = Date.now()): Promise<void> {
   const key = await checkSignature(signed);
   const text = readTextFile(signers, { what: 'the list of signers' });
-  const { time, zone } = localTime(at);
+  const { time, zone } = await localTime(at);
   const options = ['-f', signers, '-O', `verify-time=${time}`];
   const found = await keygen(['find-principals', ...options], signed, zone);
   let { said } = found;
@@ -100,9 +100,12 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
 
 /**
  * OpenSSH before 9.1 accepts only local times, and many versions ignore daylight saving time. So ssh-keygen runs in a zone with a
- * fixed offset. POSIX writes the sign of that offset the other way round.
+ * fixed offset. POSIX writes the sign of that offset the other way round. The offset comes from `date`, because Node takes a rule
+ * in `TZ`, such as `CET-1CEST,M3.5.0,M10.5.0/3`, for UTC.
  */
-function localTime(at: number): { readonly time: string; readonly zone: string } {
-  const { time, offset } = localTimeAt(at);
-  return { time: time.replaceAll(/\D/g, ''), zone: `LOCAL${offset.startsWith('+') ? '-' : '+'}${offset.slice(1)}` };
+async function localTime(at: number): Promise<{ readonly time: string; readonly zone: string }> {
+  const words = ['-d', `@${Math.floor(at / 1_000)}`, '+%Y%m%d%H%M%S%z'];
+  const { stdout } = await promisify(execFile)('date', words, { timeout: timeoutMs });
+  const [, time = '', sign, hours, minutes] = /(\d+)([+-])(\d\d)(\d\d)/.exec(stdout) ?? [];
+  return { time, zone: `LOCAL${sign === '+' ? '-' : '+'}${hours}:${minutes}` };
 }

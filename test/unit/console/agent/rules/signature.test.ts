@@ -58,22 +58,26 @@ test('a certificate passes only within its time, in any time zone', async (t) =>
   }
 });
 
-test("the times of a signer are local times, also if the machine's zone has no name", async (t) => {
+test('the times of a signer are local times, for any form of TZ', async (t) => {
   const signer = newSigner();
-  const [signed, signers] = [
-    { rules, signature: signer.sign(rules) },
-    fileOf(signer.line('valid-before="202001011200"')),
-  ];
-  for (const [zone, ends] of [
-    ['', '12:00'],
-    ['EST5', '17:00'],
-    ['Asia/Kolkata', '06:30'],
-  ]) {
+  const signed = { rules, signature: signer.sign(rules) };
+  async function endsAt(zone: string, day: string, offsetMs: number): Promise<void> {
     process.env['TZ'] = zone;
-    const end = Date.parse(`2020-01-01T${ends}Z`);
+    const signers = fileOf(signer.line(`valid-before="${day.replaceAll('-', '')}1200"`));
+    const end = Date.parse(`${day}T12:00Z`) - offsetMs;
     await verifySignature(signed, signers, end - 60_000);
     await t.throwsAsync(verifySignature(signed, signers, end + 60_000), { code: 'check-failed' }, zone);
   }
+  await endsAt('', '2020-01-01', 0);
+  await endsAt('<+0530>-5:30', '2020-01-01', 5.5 * hourMs);
+  const property = fc.asyncProperty(fc.integer({ min: -11, max: 12 }), fc.boolean(), (hours, isSummer) =>
+    endsAt(
+      `STD${-hours}DST,M3.5.0,M10.5.0/3`,
+      isSummer ? '2020-07-01' : '2020-01-01',
+      (hours + Number(isSummer)) * hourMs,
+    ),
+  );
+  await fc.assert(property, drawn(6));
 });
 
 test('without ssh-keygen, no signature passes, and the error names the package', async (t) => {
