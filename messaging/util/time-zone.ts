@@ -15,9 +15,13 @@ const formatOf = (timeZone: string): Intl.DateTimeFormat =>
     () => new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' }),
   );
 
-/** `Intl` also accepts offsets, and abbreviations such as EST. They are no names, and most ignore daylight saving time. */
+/** `Intl` also accepts offsets, and abbreviations such as EST, most of which ignore daylight saving time. */
+const zoneName = /^UTC$|^[a-z]+\/[\w/+-]+$/i;
+/** ICU keeps these names, which the tz database has dropped. Routers of 0.13.0 do not know them. */
+const droppedName = /^(SystemV\/.*|US\/Pacific-New|Canada\/East-Saskatchewan)$/i;
+
 export const isKnownZone = (zone: string): boolean =>
-  /^UTC$|^[a-z]+\/[\w/+-]+$/i.test(zone) && tryOr(() => formatOf(zone), undefined) !== undefined;
+  zoneName.test(zone) && !droppedName.test(zone) && tryOr(() => formatOf(zone), undefined) !== undefined;
 
 /** How far the zone's clocks are ahead of UTC at this instant. */
 function offsetMsAt(zone: string, at: number): number {
@@ -45,26 +49,17 @@ export function instantsOf(zone: string, wallTime: number): { readonly first: nu
   return { first: after, last: after };
 }
 
-/**
- * The time on this machine, as `2027-01-08 22:00:00` and `+01:00`. It does not depend on the name of the machine's zone, because
- * there is none if `TZ` is empty, a path or a rule.
- */
-export function localTimeAt(at: number): { readonly time: string; readonly offset: string } {
-  const offsetMs = -new Date(at).getTimezoneOffset() * 60_000;
-  return {
-    time: new Date(at + offsetMs).toISOString().slice(0, 19).replace('T', ' '),
-    offset: `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`,
-  };
-}
-
-/** By the value of `TZ`, because finding a name takes 0.1 ms. */
+/** By the value of `TZ`, because finding a name takes 0.1 ms. Empty if there is none, as for an empty `TZ`, a path or a rule. */
 const localNames = new Map<string | undefined, string>();
 
-/** The name of this machine's zone. If it has none, `UTC` with the offset at this instant. */
-export function localZoneAt(at: number): string {
+/** The time on this machine, as `2027-01-08 22:00 Europe/Berlin`. A zone without a name is given as in `UTC+01:00`. */
+export function localTimeText(at: number): string {
   const name = localNames.getOrInsertComputed(process.env['TZ'], () => {
     const { timeZone = '' } = new Intl.DateTimeFormat().resolvedOptions();
     return isKnownZone(timeZone) ? timeZone : '';
   });
-  return name || `UTC${localTimeAt(at).offset.replace('+00:00', '')}`;
+  const offsetMs = -new Date(at).getTimezoneOffset() * 60_000;
+  const offset = `${offsetMs < 0 ? '-' : '+'}${new Date(Math.abs(offsetMs)).toISOString().slice(11, 16)}`;
+  const time = new Date(at + offsetMs).toISOString().slice(0, 16).replace('T', ' ');
+  return `${time} ${name || `UTC${offsetMs === 0 ? '' : offset}`}`;
 }

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { dayMs } from '../../util/time-units.js';
-import { instantsOf, isKnownZone, localTimeAt, localZoneAt, wallTimeAt } from '../../util/time-zone.js';
+import { instantsOf, isKnownZone, localTimeText, wallTimeAt } from '../../util/time-zone.js';
 import { tryOr } from '../../util/try-or.js';
 import type { Spec } from './kind.js';
 
@@ -116,5 +116,5 @@ export function hasMissed(windows: Windows, count: number, from: number, to: num
 
 /** `2027-01-08 22:00 Europe/Berlin`, in the zone of this machine. */
 export function openingText(at: number | null): string {
-  return at === null ? 'it knows its time zone' : `${localTimeAt(at).time.slice(0, -3)} ${localZoneAt(at)}`;
+  return at === null ? 'it knows its time zone' : localTimeText(at);
 }

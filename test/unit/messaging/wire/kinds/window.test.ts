@@ -80,6 +80,8 @@ test('a window that cannot be read is refused with the cause', (t) => {
     ['22:00-06:00 CET', /unknown time zone CET/],
     ['22:00-06:00 +01:00', /unknown time zone/],
     ['22:00-06:00 Europe/Berln', /unknown time zone Europe.Berln/],
+    ['22:00-06:00 US/Pacific-New', /unknown time zone/],
+    ['22:00-06:00 SystemV/EST5', /unknown time zone/],
     ['Mon-Fre 22:00-06:00 UTC', /unknown days Mon-Fre/],
     ['22:00-22:00 UTC', /whole day is 00:00-24:00/],
     ['25:00-06:00 UTC', /is not like/],
@@ -90,6 +92,8 @@ test('a window that cannot be read is refused with the cause', (t) => {
     [Array.from({ length: 17 }, () => '22:00-06:00 UTC'), /more than 16/],
   ] as const)
     t.throws(() => routerKind.parseSpec({ window }), { message }, String(window));
+  for (const zone of [...Intl.supportedValuesOf('timeZone'), 'US/Pacific', 'Europe/Kyiv', 'Etc/GMT+5'])
+    t.notThrows(() => routerKind.parseSpec({ window: `22:00-06:00 ${zone}` }), zone);
   t.false('window' in routerKind.parseSpec({}));
 });
 
