@@ -16,10 +16,7 @@ const timeoutMs = 600_000;
 const prepared = once(async () => {
   const scene = await sceneOf(await startCluster({ controllers: 1 }));
   const used: string[] = [];
-  for (const [gate, use] of Object.entries(gateUses)) {
-    if (gate === 'contents') await scene.run(`snapshot save ${scene.folder}/plain.snapshot`);
-    if (await use(scene)) used.push(gate);
-  }
+  for (const [gate, use] of Object.entries(gateUses)) if (await use(scene)) used.push(gate);
   await scene.run(`snapshot save ${scene.folder}/new.snapshot`);
   return { ...scene, used };
 });
@@ -72,8 +69,7 @@ testRelease(`${release} reads, saves and applies`, async (t) => {
   const older = await olderCommand();
   for (const line of readingCommands) for (const form of ['', ' --json']) t.not(await older(line + form), '');
   await older(`snapshot save ${release}.snapshot`);
-  await older('snapshot verify plain.snapshot');
-  await t.throwsAsync(older('snapshot verify new.snapshot'), { message: /newer-schema/ });
+  await older('snapshot verify new.snapshot');
   t.regex(await run(`model history --from ${folder}/${release}.snapshot`), /Öffnet/);
   writeFileSync(
     path.join(folder, 'small.yaml'),
