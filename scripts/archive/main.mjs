@@ -1,7 +1,6 @@
 // `npm run archive`: writes an archive for each given Node, which runs without an installed Node, and the checksums.
 import { hash } from 'node:crypto';
 import {
-  chmodSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -85,8 +84,8 @@ function licenceOf({ file, version }) {
 
 function addNode(folder, node) {
   const program = path.join(folder, 'runtime', 'node');
-  cpSync(node.file, program, { dereference: true });
-  chmodSync(program, 0o755);
+  mkdirSync(path.dirname(program));
+  writeFileSync(program, readFileSync(node.file), { mode: 0o755 });
   writeFileSync(path.join(folder, 'runtime', 'LICENSE'), licenceOf(node));
 
   const sbom = readJson(folder, 'sbom.cdx.json');

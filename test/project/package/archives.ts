@@ -1,8 +1,8 @@
 /** Writes the archives of the checkout. The first run needs the npm registry. */
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { softwareVersion } from '../../../messaging/version.js';
-import { checkoutRoot } from '../../support/checkout.js';
+import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { once } from '../../support/shared-setup.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { supportedVersions } from '../../support/versions.js';
@@ -27,11 +27,17 @@ export async function nodeOfOtherArchitecture(): Promise<string> {
   return path.join(folder, 'bin', 'node');
 }
 
-/** The first archive is written as the README says, and the second as the deployment guide does. */
+/**
+ * The first archive is written as the README says. The second is written as the deployment guide tells a user of conda-forge's
+ * Node to, if that is here.
+ */
 export const archiveFolder = once(async () => {
   const folder = temporaryDirectory('archives');
-  for (const options of [[], ['--node', await nodeOfOtherArchitecture()]])
-    await succeed(process.execPath, ['scripts/archive/main.mjs', ...options, folder], waitMs);
+  const link = path.join(temporaryDirectory('link'), 'node');
+  symlinkSync(await nodeOfOtherArchitecture(), link);
+  const script = 'scripts/archive/main.mjs';
+  await succeed(process.execPath, [script, folder], waitMs);
+  await succeed(findTool('node-conda') ?? process.execPath, [script, '--node', link, folder], waitMs);
   return folder;
 });
 
