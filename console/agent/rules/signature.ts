@@ -105,7 +105,8 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
  */
 async function localTime(at: number): Promise<{ readonly time: string; readonly zone: string }> {
   const words = ['-d', `@${Math.floor(at / 1_000)}`, '+%Y%m%d%H%M%S%z'];
-  const { stdout } = await promisify(execFile)('date', words, { timeout: timeoutMs });
+  const env = { ...process.env, PATH: `/usr/bin:/bin:${process.env['PATH']}` };
+  const { stdout } = await promisify(execFile)('date', words, { env, timeout: timeoutMs });
   const [, time = '', sign, hours, minutes] = /(\d+)([+-])(\d\d)(\d\d)/.exec(stdout) ?? [];
   return { time, zone: `LOCAL${sign === '+' ? '-' : '+'}${hours}:${minutes}` };
 }

@@ -1,5 +1,5 @@
 /** With the real ssh-keygen. */
-import { writeFileSync } from 'node:fs';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
 import * as fc from 'fast-check';
@@ -88,4 +88,7 @@ test('without ssh-keygen, no signature passes, and the error names the package',
   process.env['PATH'] = temporaryDirectory('empty');
   const error = await t.throwsAsync(verifySignature(signed, signers), { message: /ssh-keygen is not installed/ });
   t.regex(String(Object(error).remedy), /openssh-client/);
+  for (const program of ['ssh-keygen', 'cat'])
+    symlinkSync(`/usr/bin/${program}`, path.join(process.env['PATH'], program));
+  await t.notThrowsAsync(verifySignature(signed, signers), 'no other program needs to be on the PATH');
 });
