@@ -94,7 +94,9 @@ testWithMounts('an installation refuses a path of Node that a unit would expand'
     child_process.execSync('mount -t tmpfs none /run && mkdir -p /run/systemd/system');
     console.log(JSON.stringify(checks.systemFindings()));`;
   const checks = new URL('../../../../../console/deploy/host/host-checks.js', import.meta.url).href;
-  const script = 'touch "$2" && mount --bind "$1" "$2" && "$2" --input-type module -e "$3" "$4"';
+  // A Node with shared libraries looks for them next to its own path.
+  const script = `touch "$2" && mount --bind "$1" "$2" &&
+    LD_LIBRARY_PATH="$(dirname "$1")/../lib" "$2" --input-type module -e "$3" "$4"`;
   const folder = temporaryDirectory('node');
   for (const [name, isRefused] of [
     ['node', false],
