@@ -106,7 +106,15 @@ function principalsOfRepeatedKeys(signers: string): readonly string[] {
 async function localTime(at: number): Promise<{ readonly time: string; readonly zone: string }> {
   const words = ['-d', `@${Math.floor(at / 1_000)}`, '+%Y%m%d%H%M%S%z'];
   const env = { ...process.env, PATH: `/usr/bin:/bin:${process.env['PATH']}` };
-  const { stdout } = await promisify(execFile)('date', words, { env, timeout: timeoutMs });
-  const [, time = '', sign, hours, minutes] = /(\d+)([+-])(\d\d)(\d\d)/.exec(stdout) ?? [];
+  const { stdout } = await promisify(execFile)('date', words, { env, timeout: timeoutMs }).catch(() => ({
+    stdout: '',
+  }));
+  const [, time, sign, hours, minutes] = /^(\d{14})([+-])(\d\d)(\d\d)$/m.exec(stdout) ?? [];
+  if (time === undefined)
+    throw new QuorateError(
+      'check-failed',
+      `the signature cannot be verified, because \`date ${words.join(' ')}\` does not print the local time`,
+      'Install the `date` of GNU coreutils or of BusyBox.',
+    );
   return { time, zone: `LOCAL${sign === '+' ? '-' : '+'}${hours}:${minutes}` };
 }

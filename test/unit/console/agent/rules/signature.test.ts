@@ -92,3 +92,11 @@ test('without ssh-keygen, no signature passes, and the error names the package',
     symlinkSync(`/usr/bin/${program}`, path.join(process.env['PATH'], program));
   await t.notThrowsAsync(verifySignature(signed, signers), 'no other program needs to be on the PATH');
 });
+
+test('if the local time is unknown, no signature passes, and the error names the cause', async (t) => {
+  const signer = newSigner();
+  const [signed, signers] = [{ rules, signature: signer.sign(rules) }, fileOf(signer.line())];
+  // `date` refuses the first time. For the second, it prints a year that ssh-keygen cannot read.
+  for (const at of [Number.NaN, Date.UTC(12_020, 0)])
+    await t.throwsAsync(verifySignature(signed, signers, at), { code: 'check-failed', message: /the local time/ });
+});
