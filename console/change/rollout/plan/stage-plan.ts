@@ -159,7 +159,8 @@ export function planStages(given: StageInput): StagePlan | null {
   const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
-  refuseTooLarge(plan, withoutStages);
+  const remedy = `${largePlanRemedy} To give the change to all routers at once, add ${withoutStages}.`;
+  refuseLargePlan(jsonBytes(plan), planBytesMax, remedy);
   const early = new Set(stages.slice(0, -1).flat());
   const isUnstaged = ({ placement, concerned }: Placed): boolean =>
     placement.type === 'shared'
@@ -357,9 +358,4 @@ function emptySelectorError(selector: string, isFirst: boolean): QuorateError {
   return new QuorateError('check-failed', `the stage ${selector} selects ${what}`, {
     remedy: 'Nothing was changed. See `quorate routers`, which takes a selector with `-l`, or give other stages.',
   });
-}
-
-function refuseTooLarge(plan: RolloutPlan, withoutStages: string): void {
-  const remedy = `${largePlanRemedy} To give the change to all routers at once, add ${withoutStages}.`;
-  refuseLargePlan(jsonBytes(plan), planBytesMax, remedy);
 }
