@@ -23,6 +23,8 @@ const replaced = [
   'messaging/index.js',
   'messaging/clients/api/client.js',
   'messaging/clients/router/client.js',
+  // It records which connections are Quorate's own, so the release's helpers must share it with today's clients.
+  'messaging/nats/requests/multiplexer.js',
   'messaging/wire/errors.js',
   'messaging/wire/feature-gates.js',
   'messaging/wire/protocol.js',
