@@ -1,6 +1,6 @@
 /** A router needs no entity to connect, so deleting a disabled one would enable it. A record prevents that. */
 import { retiredTag } from '../../messaging/rules/registers/revocation.js';
-import { isDisabledRouter } from '../../messaging/rules/rollout/router-effects.js';
+import { isDisabledRouter } from '../../messaging/wire/kinds/router.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { EntityCommand } from './commands.js';
 import { isGateRaised } from './gates.js';

@@ -71,7 +71,9 @@ export function limitedBy(
   const writes = commands.map(pendingWriteOf);
   const ids = new Set(writes.flatMap((write) => routersOf(store, write)).filter(isInService));
   const before = [...[...ids].flatMap((id) => store.get('router', id) ?? []), ...configsOf(store, writes)];
-  return limitedRouters(before, afterWrites(before, writes)).filter(isInService).sort();
+  return limitedRouters({ before, after: afterWrites(before, writes) })
+    .filter(isInService)
+    .sort();
 }
 
 export function pendingWriteOf(command: EntityCommand): PendingWrite {

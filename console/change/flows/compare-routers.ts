@@ -1,6 +1,6 @@
 /** `quorate diff --routers`: compares files with what their routers run. Pure. */
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
+import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { byText, plural } from '../../../messaging/util/words.js';
 import { withoutStagedData } from '../../../messaging/wire/kinds/config.js';
 import { comparable, type Position } from '../../../messaging/wire/position.js';
@@ -45,7 +45,7 @@ interface Compared {
 }
 
 export function compareRouters({ held, position, after, described, rows }: Compared): RouterComparison {
-  const unwrittenTypesOf = touchedTypesIn({ before: held, after: after.map(withoutStagedData) });
+  const unwritten = targetsOf({ before: held, after: after.map(withoutStagedData) });
   const reports = Map.groupBy(
     rows.flatMap((row) => row.routers.map((id, at) => ({ id, row, reportedMsAgo: row.reportedMsAgo?.[at] }))),
     ({ id }) => id,
@@ -58,7 +58,7 @@ export function compareRouters({ held, position, after, described, rows }: Compa
     const shortfalls = [...types].flatMap((type): Shortfall | [] => {
       const common = { type, config: configs.get(type) ?? null };
       const row = own.find((each) => each.row.type === type)?.row;
-      if (unwrittenTypesOf(id).includes(type))
+      if (unwritten.touchedTypesOf(id).includes(type))
         return { ...common, state: 'not-received', reason: 'the model differs from the files' };
       if (row === undefined) return { ...common, state: 'unknown', reason: 'unknown: no report' };
       if (isNewer(row)) return { ...common, state: 'unknown', reason: 'unknown: changed during the comparison' };

@@ -2,7 +2,7 @@
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
 import { mayEnable } from '../../../messaging/rules/registers/deploy-access.js';
-import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { ignoring } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
@@ -154,7 +154,7 @@ export function needsStages(
   { isDefault }: Pick<GivenStaging, 'isDefault'>,
 ): boolean {
   if (changesField(steps, 'spec.data')) return true;
-  return routerEffects(before, after).size > 0 && (!isDefault || changesField(steps, 'spec.configs'));
+  return targetsOf({ before, after }).routers.length > 0 && (!isDefault || changesField(steps, 'spec.configs'));
 }
 
 function changesField(steps: StageInput['steps'], name: string): boolean {

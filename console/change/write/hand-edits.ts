@@ -1,22 +1,18 @@
 /** Warns about the manual edits on routers that a change will overwrite. Pure. */
 import { driftText, reportOf } from '../../../messaging/rules/rollout/programs.js';
-import { touchedTypesIn } from '../../../messaging/rules/rollout/router-effects.js';
+import { type Models, targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { plural } from '../../../messaging/util/words.js';
 import type { RouterView } from '../../../messaging/wire/schemas/router.js';
-import type { Change } from '../rollout/plan/edit-plan.js';
 
 const namedMax = 10;
 
-export function handEditWarnings(
-  routers: readonly RouterView[],
-  change: Pick<Change, 'before' | 'after'>,
-): readonly string[] {
+export function handEditWarnings(routers: readonly RouterView[], change: Models): readonly string[] {
   if (routers.length === 0) return [];
-  const touchedOn = touchedTypesIn(change);
+  const targets = targetsOf(change);
   const found = routers.flatMap((view) => {
     const { drift, programs = [] } = reportOf(view) ?? {};
     const edited = programs.flatMap(({ hasDrifted, types }) => (hasDrifted ? types : []));
-    if (drift === undefined || !touchedOn(view.id).some((type) => edited.includes(type))) return [];
+    if (drift === undefined || !targets.touchedTypesOf(view.id).some((type) => edited.includes(type))) return [];
     const copy = drift.keptIn ? `; the agent keeps edited contents in ${drift.keptIn.join(', ')}` : '';
     return `the change replaces what was changed by hand on ${view.id}: ${driftText(drift)}${copy}`;
   });

@@ -1,7 +1,7 @@
 /** The checks of a write that concern windows and `--now`. */
 
 import { namesText } from '../../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../../messaging/rules/rollout/router-effects.js';
+import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { ignoredWindowError, ignoresWindow } from '../../../messaging/rules/rollout/windows.js';
 import { routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../../messaging/wire/errors.js';
@@ -48,9 +48,9 @@ async function ignoredWindows({
   author,
 }: Facts): Promise<Findings> {
   if (leader.routers.offWindow === undefined || author.isNow) return [];
-  const [entities, effects] = [routersById(after), routerEffects(before, after)];
+  const [entities, targets] = [routersById(after), targetsOf({ before, after })];
   const ids = (await allRouters(client)).flatMap((view) =>
-    effects.has(view.id) && windowsOf(entities.get(view.id)) && ignoresWindow(view) ? view.id : [],
+    targets.has(view.id) && windowsOf(entities.get(view.id)) && ignoresWindow(view) ? view.id : [],
   );
   return ids.length > 0
     ? [

@@ -14,8 +14,8 @@ import type { RolloutPlan } from '../../wire/schemas/stages.js';
 import { ownValue } from '../model/patch.js';
 import type { AppliedReport } from '../rollout/programs.js';
 import { handlesType, ignoresSuccessor, namesText } from '../rollout/reports.js';
-import { newDataByRouter, routerEffects } from '../rollout/router-effects.js';
 import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
+import { type Models, targetsOf } from '../rollout/targets.js';
 import { limitedRouters, routersById } from './allowance.js';
 import { afterWrites } from './pending-writes.js';
 import { toleratedAmong } from './settings.js';
@@ -56,9 +56,9 @@ export interface Reached extends Recipient {
 export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Admission {
   const { limit } = policy.allowance;
   const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
-  const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
-  const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isInService));
-  const stages = steps.map((step) => reachedBy(...step, fleet));
+  const steps = models.slice(1).map((after, at) => ({ before: models[at] ?? [], after }));
+  const limited = new Set(steps.flatMap(limitedRouters).filter(fleet.isInService));
+  const stages = steps.map((step) => reachedBy(step, fleet));
   const hidden = repeatedWriteFault(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const holders = new Set(rollout.holders);
@@ -87,22 +87,18 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
 
 /** The online routers that a change reaches, and the offline ones that count against the allowance. */
 export function reachedBy(
-  before: readonly Entity[],
-  after: readonly Entity[],
+  change: Models,
   { isOnline, isInService, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
 ): readonly Reached[] {
-  const routers = routersById([...before, ...after]);
-  const effects = routerEffects(before, after, ignoresSuccessor(appliedOf, true));
-  const limited = new Set(limitedRouters(before, after, effects).filter(isInService));
-  const newData = newDataByRouter(before, after, effects);
-  return [...effects].flatMap(([id, { stops }]) => {
+  const routers = routersById([...change.before, ...change.after]);
+  const targets = targetsOf(change);
+  const limited = new Set(limitedRouters(change).filter(isInService));
+  const ignores = ignoresSuccessor(appliedOf, true);
+  return targets.routers.flatMap((id) => {
     const router = routers.get(id);
     if (router === undefined || !(isOnline(id) || limited.has(id))) return [];
-    const configs = (newData.get(id) ?? []).map((each) => ({
-      ...each,
-      isHandled: handlesType(appliedOf(id), each.type),
-    }));
-    return { id, router, isOnline: isOnline(id), stops, configs };
+    const configs = targets.newDataOf(id).map((row) => ({ ...row, isHandled: handlesType(appliedOf(id), row.type) }));
+    return { id, router, isOnline: isOnline(id), stops: targets.stops(id, ignores), configs };
   });
 }
 
@@ -151,7 +147,7 @@ function transient({ writes }: RolloutPlan, stages: Stages, { model, isOnline }:
     stages
       .slice(0, -1)
       .flat()
-      .flatMap(({ configs }) => configs.map(({ id }) => id)),
+      .flatMap(({ configs }) => configs.map(({ config }) => config)),
   );
   const updates = (kind: string, field: string) =>
     writes.flatMap((write, at) =>

@@ -6,13 +6,14 @@
 import { formatDuration, plural } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
+import { isDisabledRouter } from '../../wire/kinds/router.js';
 import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { Entity } from '../../wire/schemas/model.js';
 import type { Admission, Allowance } from '../../wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 import { retiredTag, revokedTag } from '../registers/revocation.js';
 import { namesText } from '../rollout/reports.js';
-import { isDisabledRouter, routerEffects } from '../rollout/router-effects.js';
+import { type IgnoresSuccessor, type Models, targetsOf } from '../rollout/targets.js';
 
 const inServiceForMs = 86_400_000;
 
@@ -23,22 +24,19 @@ export function isInService({ online, lastContactMs }: Pick<RouterView, 'online'
 
 /**
  * Returns the routers that count against the allowance if they are in service. A revocation, a retirement and a router's
- * first config do not count. `before` and `after` are as for {@link routerEffects}.
+ * first config do not count.
  */
-export function limitedRouters(
-  before: readonly Entity[],
-  after: readonly Entity[],
-  effects = routerEffects(before, after),
-): readonly string[] {
-  const was = routersById(before);
-  const will = routersById(after);
+export function limitedRouters(change: Models): readonly string[] {
+  const targets = targetsOf(change);
+  const was = routersById(change.before);
+  const will = routersById(change.after);
   return [...new Set([...was.keys(), ...will.keys()])].filter((id) => {
     const old = was.get(id);
     const next = will.get(id);
-    if (next === undefined) return effects.has(id) && old?.tags[retiredTag] === undefined;
+    if (next === undefined) return targets.has(id) && old?.tags[retiredTag] === undefined;
     // A router may be online without an entity, and is then stopped by one that is created as disabled.
     if (isDisabledRouter(next)) return !isDisabledRouter(old) && next.tags[revokedTag] === undefined;
-    return effects.has(id) && old !== undefined && !isDisabledRouter(old) && configIdsOf(old).length > 0;
+    return targets.has(id) && old !== undefined && !isDisabledRouter(old) && configIdsOf(old).length > 0;
   });
 }
 
@@ -49,10 +47,10 @@ export interface AffectedRouters {
 }
 
 /** Divides the {@link limitedRouters} by what happens to them. */
-export function affectedRouters(...[before, after, ignores]: Parameters<typeof routerEffects>): AffectedRouters {
-  const effects = routerEffects(before, after, ignores);
-  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(before, after, effects), (id) =>
-    effects.get(id)?.stops === false ? 'changed' : 'stopped',
+export function affectedRouters(change: Models, ignores?: IgnoresSuccessor): AffectedRouters {
+  const targets = targetsOf(change);
+  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(change), (id) =>
+    targets.has(id) && !targets.stops(id, ignores) ? 'changed' : 'stopped',
   );
   return { changed, stopped };
 }

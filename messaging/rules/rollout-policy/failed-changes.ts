@@ -6,12 +6,12 @@ import { hash } from 'node:crypto';
 import { QuorateError } from '../../wire/errors.js';
 import { configIdsOf } from '../../wire/kinds/config.js';
 import { shortened } from '../../wire/kinds/document.js';
-import type { Entity } from '../../wire/schemas/model.js';
+import { byIdOfKind } from '../../wire/model/entity-key.js';
 import type { RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
 import type { FailedChange, RolloutPlan, StagedRollout } from '../../wire/schemas/stages.js';
 import { stopText } from '../rollout/events.js';
 import { namesText } from '../rollout/reports.js';
-import { dataReader, newDataByRouter } from '../rollout/router-effects.js';
+import { dataReader, type Models, targetsOf } from '../rollout/targets.js';
 import { routersById } from './allowance.js';
 
 /** These limits let the record of a rollout share a log entry with its plan. */
@@ -20,40 +20,34 @@ const hashesMax = 16;
 const routersMax = 8;
 const messageCharactersMax = 240;
 
-export type ModelChange = Readonly<Record<'before' | 'after', readonly Entity[]>>;
-
 export interface RepeatedChange extends FailedChange {
   /** False if some of the suspected data has been edited since, which may be the correction. */
   readonly isWhole: boolean;
 }
 
-/** Hashes of each router's new data. Data that is in use already is suspect only on the router that got it. */
-function hashesByRouter({ before, after }: ModelChange): ReadonlyMap<string, readonly string[]> {
-  const used = new Set([...routersById(before).values()].flatMap((router) => configIdsOf(router)));
-  const configs = before.filter(({ kind, id }) => kind === 'config' && used.has(id));
-  const proven = new Map(configs.map((config) => [config.id, dataReader(config)('')[1]]));
+/** Returns the hashes of a router's new data. Data that is in use already is suspect only on the router that got it. */
+function hashesIn(change: Models): (router: string) => readonly string[] {
+  const used = new Set([...routersById(change.before).values()].flatMap((router) => configIdsOf(router)));
+  const configs = byIdOfKind(change.before, 'config');
   const hashes = new Map<string, string>();
   const shortHash = (text: string): string => hash('sha256', text).slice(0, 12);
-  return new Map(
-    [...newDataByRouter(before, after)].map(([router, news]) => [
-      router,
-      news.map(({ id, type, data }) => {
-        const ofData = hashes.get(id) ?? shortHash(type + data);
-        hashes.set(id, ofData);
-        return proven.get(id) === data ? shortHash(ofData + router) : ofData;
-      }),
-    ]),
-  );
+  return (router) =>
+    targetsOf(change)
+      .newDataOf(router)
+      .map(({ config, type, to }) => {
+        const ofData = hashes.getOrInsertComputed(config, () => shortHash(type + to));
+        const proven = used.has(config) ? configs.get(config) : undefined;
+        return proven && dataReader(proven)() === to ? shortHash(ofData + router) : ofData;
+      });
 }
 
 /** The failures to remember once this rollout is undone. */
-export function failuresWith(rollout: StagedRollout, { stages }: RolloutPlan, change: ModelChange): FailedChange[] {
+export function failuresWith(rollout: StagedRollout, { stages }: RolloutPlan, change: Models): FailedChange[] {
   const { failedOn = [], failures = [], offline, unhealthy = [] } = rollout;
-  const byRouter = hashesByRouter(change);
+  const hashesOf = hashesIn(change);
   const begun = stages.slice(0, Math.max(1, rollout.stage)).flat();
-  const suspected = [...new Set((failedOn.length > 0 ? failedOn : begun).flatMap((id) => byRouter.get(id) ?? []))];
-  const hasSameData = (id: string) =>
-    failedOn.length === 0 || suspected.every((hash) => byRouter.get(id)?.includes(hash));
+  const suspected = [...new Set((failedOn.length > 0 ? failedOn : begun).flatMap(hashesOf))];
+  const hasSameData = (id: string) => failedOn.length === 0 || suspected.every((hash) => hashesOf(id).includes(hash));
   const others = new Set([...failedOn, ...offline, ...unhealthy]);
   const hashes = suspected.length > 0 ? suspected.slice(0, hashesMax) : [rollout.input];
   const earlier = failures.find((each) => each.hashes.join() === hashes.join());
@@ -81,15 +75,19 @@ export function failuresAfter({ failures, repeats }: StagedRollout): FailedChang
 /** Finds the failure that a change repeats, with those of its routers that would get the suspected data again. */
 export function repeatedChange(
   failures: readonly FailedChange[],
-  change: ModelChange,
+  change: Models,
   input = '',
 ): RepeatedChange | undefined {
   if (failures.length === 0) return undefined;
-  const byRouter = hashesByRouter(change);
-  const own = new Set([...byRouter.values()].flat().concat(input || []));
+  const hashesOf = hashesIn(change);
+  const own = new Set(
+    targetsOf(change)
+      .routers.flatMap(hashesOf)
+      .concat(input || []),
+  );
   const repeated = failures.flatMap((failure) => {
     const hashes = failure.hashes.filter((hash) => own.has(hash));
-    const getsIt = (id: string) => hashes.some((hash) => hash === input || byRouter.get(id)?.includes(hash));
+    const getsIt = (id: string) => hashes.some((hash) => hash === input || hashesOf(id).includes(hash));
     const failedOn = failure.failedOn.filter(getsIt);
     const reached = failure.reached.filter(getsIt);
     const isWhole = hashes.length === failure.hashes.length;

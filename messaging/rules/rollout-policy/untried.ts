@@ -1,7 +1,7 @@
 /** Says what needs a canary of its own. The planner, the policy and the leader's evidence all use this rule. Pure. */
-import type { NewData } from '../rollout/router-effects.js';
+import type { NewData } from '../rollout/targets.js';
 
-type Config = Pick<NewData, 'id' | 'type'>;
+type Config = Pick<NewData, 'config' | 'type'>;
 
 /**
  * Returns a function that names what a router tries with new data of a config: that config, and all of its sort. One
@@ -11,13 +11,13 @@ type Config = Pick<NewData, 'id' | 'type'>;
 export function subjectsAmong(routers: readonly { readonly configs: readonly Config[] }[]) {
   const users = Map.groupBy(
     routers.flatMap(({ configs }) => configs),
-    ({ id }) => id,
+    ({ config }) => config,
   );
-  return ({ id, type }: Config) => {
-    const isSite = users.get(id)?.length === 1;
+  return ({ config, type }: Config) => {
+    const isSite = users.get(config)?.length === 1;
     return {
       isSite,
-      config: `the config ${id}`,
+      config: `the config ${config}`,
       sort: `the change of the ${isSite ? 'site' : 'shared'} configs of the type ${type}`,
     };
   };
@@ -52,7 +52,7 @@ export function untriedIn(stages: readonly (readonly Recipient[])[], limit: numb
         const { config, sort, isSite } = subjectsOf(each);
         const use = { at, id, isOnline, isSite, isHandled: each.isHandled };
         return [
-          { ...use, subject: config, data: each.data },
+          { ...use, subject: config, data: each.to },
           { ...use, subject: sort, data: '' },
         ];
       }),

@@ -9,7 +9,8 @@ import { comparable, type Position } from '../../wire/position.js';
 import type { Content } from '../../wire/schemas/changes.js';
 import { heldReason, type LostRouter, type ReportSummary, type UnhealthyRouters } from '../../wire/schemas/rollout.js';
 import type { RouterView } from '../../wire/schemas/router.js';
-import { type AppliedReport, activePrograms, type ProgramReport, programOf } from './programs.js';
+import { type AppliedReport, activePrograms, lostTypesOf, type ProgramReport, programOf } from './programs.js';
+import { areVersionsOfOneType, type IgnoresSuccessor } from './targets.js';
 import { waitingText } from './windows.js';
 
 /**
@@ -217,11 +218,36 @@ export function handlesType(report: AppliedReport | undefined, type: string): bo
 }
 
 /** Whether a router stops if `type` replaces `lost`. Without a policy, a program is trusted to read it with `config()`. */
-export function ignoresSuccessor(appliedOf: (router: string) => AppliedReport | undefined, isUnderPolicy: boolean) {
-  return (router: string, type: string, lost: string): boolean => {
+export function ignoresSuccessor(
+  appliedOf: (router: string) => AppliedReport | undefined,
+  isUnderPolicy: boolean,
+): IgnoresSuccessor {
+  return (router, type, lost) => {
     const applied = appliedOf(router);
     return ignoresType(applied, type) || (isUnderPolicy && handlesType(applied, lost) && !handlesType(applied, type));
   };
+}
+
+/**
+ * Returns the cause if a router reports that it serves neither a type that it has lost nor the replacement. Removing a
+ * config without a replacement is a request to stop. Without a policy, so is every other stop that the plan names.
+ * @param types the types of the router's configs
+ */
+export function unintendedStop(
+  { before, after }: { readonly before: readonly string[]; readonly after: readonly string[] },
+  report: AppliedReport,
+  isUnderPolicy: boolean,
+): string | undefined {
+  const added = after.filter((type) => !before.includes(type));
+  const isServed = (type: string): boolean => programOf(report, type)?.lostTypes.includes(type) === false;
+  for (const lost of lostTypesOf(report).filter((type) => before.includes(type) && !after.includes(type))) {
+    const versions = added.filter((type) => areVersionsOfOneType(lost, type));
+    if (!isUnderPolicy && (versions.length === 0 || report.isAgent)) continue;
+    const successors = versions.length > 0 ? versions : added;
+    if (successors.length > 0 && !successors.some(isServed))
+      return `it stopped serving ${lost}, and has not taken up ${successors.join(' or ')}`;
+  }
+  return undefined;
 }
 
 export function lossOf({ router, cause, disabled }: LostRouter): { readonly router: string; readonly reason: string } {

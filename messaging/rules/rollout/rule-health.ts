@@ -3,10 +3,9 @@
  * switched off, so its health counts only for a change of its own types. Pure.
  */
 
-import type { Entity } from '../../wire/schemas/model.js';
 import { worstHealthOf } from '../../wire/schemas/rollout.js';
 import type { AppliedReport } from './programs.js';
-import { touchedTypesIn } from './router-effects.js';
+import { type Models, type Targets, targetsOf } from './targets.js';
 
 /** The report with the health that counts for a change of these config types. */
 export function reportFor(report: AppliedReport, changed: readonly string[]): AppliedReport {
@@ -25,11 +24,11 @@ export function reportFor(report: AppliedReport, changed: readonly string[]): Ap
 export type InChange = (router: string, report: AppliedReport | undefined) => AppliedReport | undefined;
 
 /** Applies {@link reportFor} to routers. `read` is called at most once, when the first one with an idle rule appears. */
-export function inChange(read: () => Readonly<Record<'before' | 'after', readonly Entity[]>>): InChange {
-  let typesOf: ((router: string) => readonly string[]) | undefined;
+export function inChange(read: () => Models): InChange {
+  let targets: Targets | undefined;
   return (router, report) => {
     if (!report?.programs.some(({ isIdle }) => isIdle)) return report;
-    typesOf ??= touchedTypesIn(read());
-    return reportFor(report, typesOf(router));
+    targets ??= targetsOf(read());
+    return reportFor(report, targets.touchedTypesOf(router));
   };
 }

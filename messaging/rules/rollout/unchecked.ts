@@ -5,14 +5,12 @@
 
 import { someNames } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
-import { configIdsOf, typeOfConfig } from '../../wire/kinds/config.js';
 import { byIdOfKind } from '../../wire/model/entity-key.js';
-import type { Entity } from '../../wire/schemas/model.js';
 import { isSetIn } from '../model/labels.js';
 import { subjectsAmong } from '../rollout-policy/untried.js';
 import { type AppliedReport, programOf } from './programs.js';
 import { namesText, textsWithRouters } from './reports.js';
-import { newDataByRouter } from './router-effects.js';
+import { type Models, targetsOf } from './targets.js';
 
 const allowUncheckedTag = 'allow-unchecked';
 
@@ -59,26 +57,19 @@ export interface Trial {
 }
 
 /** Lists the trials of a change. It uses the tags from after the change, so that the change itself can add `allow-unchecked`. */
-export function trialsIn(
-  { before, after }: Readonly<Record<'before' | 'after', readonly Entity[]>>,
-  { isOnline, appliedOf, isCurrent }: ReportingFleet,
-): readonly Trial[] {
-  const routers = byIdOfKind(before, 'router');
-  const [oldConfigs, newConfigs] = [byIdOfKind(before, 'config'), byIdOfKind(after, 'config')];
-  const hadType = (id: string, type: string): boolean => {
-    const router = routers.get(id);
-    const held = router === undefined || router.spec['disabled'] === true ? [] : configIdsOf(router);
-    return held.flatMap((config) => oldConfigs.get(config) ?? []).some((config) => typeOfConfig(config) === type);
-  };
-  const recipients = Array.from(newDataByRouter(before, after), ([router, configs]) => ({ router, configs }));
+export function trialsIn(change: Models, { isOnline, appliedOf, isCurrent }: ReportingFleet): readonly Trial[] {
+  const targets = targetsOf(change);
+  const newConfigs = byIdOfKind(change.after, 'config');
+  const recipients = targets.routers.map((router) => ({ configs: targets.newDataOf(router) }));
   const subjectsOf = subjectsAmong(recipients);
-  return recipients.flatMap(({ router, configs }) =>
-    configs.map(({ id, type }) => {
-      const { isSite, sort, config } = subjectsOf({ id, type });
-      const { name = id, tags = {} } = newConfigs.get(id) ?? {};
+  return recipients.flatMap(({ configs }) =>
+    configs.map((row) => {
+      const { router, type } = row;
+      const { isSite, sort, config } = subjectsOf(row);
+      const { name = row.config, tags = {} } = newConfigs.get(row.config) ?? {};
       const report = appliedOf(router);
       const takesPart = programOf(report, type) !== undefined || (isSite && report !== undefined);
-      const runsConfig = hadType(router, type) && isCurrent(router, type);
+      const runsConfig = row.from !== null && isCurrent(router, type);
       return {
         router,
         isOnline: isOnline(router),

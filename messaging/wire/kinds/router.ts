@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { Entity } from '../schemas/model.js';
 import { configReferences, configs } from './config.js';
 import { defineKind, roleAttributes } from './kind.js';
 import { windowsSchema } from './window.js';
@@ -21,3 +22,7 @@ export const routerKind = defineKind({
   },
   references: configReferences,
 });
+
+export function isDisabledRouter(entity: Entity | null | undefined): boolean {
+  return entity?.kind === 'router' && entity.spec['disabled'] === true;
+}

@@ -102,7 +102,7 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
       }));
       const read = (schema: string) =>
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
-      const routers = affectedRouters(read('main'), read('file').map(withoutStagedData));
+      const routers = affectedRouters({ before: read('main'), after: read('file').map(withoutStagedData) });
       const diffs = textDiffs(database, differences.find(({ kind }) => kind === 'config')?.names.changed ?? []);
       const fetchers = routersWithReferences(database);
       return { differences, routers, ...(diffs.length > 0 && { diffs }), ...(fetchers.length > 0 && { fetchers }) };

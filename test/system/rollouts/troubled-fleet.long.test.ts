@@ -1,7 +1,7 @@
 /** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/clients/api/client.js';
-import { dataReader } from '../../../messaging/rules/rollout/router-effects.js';
+import { dataReader } from '../../../messaging/rules/rollout/targets.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
 
@@ -41,7 +41,7 @@ test.serial('first configs need stages, and a router that joins a changed config
   const seen = new Set<unknown>();
   routers[0]?.on('change', () => {
     const config = routers[0]?.model.get('config', 'web');
-    if (config && routers[0]?.config('web.v1')) seen.add(dataReader(config)('edge-1')[1]);
+    if (config && routers[0]?.config('web.v1')) seen.add(dataReader(config)('edge-1'));
   });
   t.regex((await quorate(`apply -f ${fleet(79)} --until-stage 1`)).stdout, /is paused after stage 1 of 2/);
   await quorate('rollout abort --yes');

@@ -3,7 +3,7 @@
 import { ownValue } from '../../../../messaging/rules/model/patch.js';
 import type { AppliedReport } from '../../../../messaging/rules/rollout/programs.js';
 import { handlesType, isTroubled, isTroubledIn } from '../../../../messaging/rules/rollout/reports.js';
-import type { RouterEffect } from '../../../../messaging/rules/rollout/router-effects.js';
+import { type Models, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { type Trial, uncheckedRouters } from '../../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
@@ -19,7 +19,6 @@ interface History {
 }
 
 interface RouterFacts {
-  readonly effects: ReadonlyMap<string, RouterEffect>;
   readonly trials: readonly Trial[];
   /** The trials of delivered rules, a subset of `trials`. */
   readonly ruleTrials: readonly Trial[];
@@ -32,16 +31,17 @@ interface RouterFacts {
 export function bestFirst(
   ids: readonly string[],
   { before, after, policy, spread = '', repeated, replacement, tested = new Set(), at }: FleetChange & History,
-  { effects, trials, ruleTrials, appliedOf, sharedOf }: RouterFacts,
+  { trials, ruleTrials, appliedOf, sharedOf }: RouterFacts,
 ): readonly string[] {
+  const targets = targetsOf({ before, after });
   const entities = routersById(after);
   // A router that already counts against the policy can be the canary again without a wait.
   const counted = new Set(policy?.allowance.used.flatMap(({ router, rollout }) => (rollout ? [] : router)));
   const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
   const lacksHandler = (id: string): boolean =>
-    policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
+    policy != null && !targets.changedTypesOf(id).every((type) => handlesType(appliedOf(id), type));
   const troubleOf = (id: string): number =>
-    Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), effects.get(id)?.changedTypes ?? []));
+    Number(isTroubled(appliedOf(id))) + Number(isTroubledIn(appliedOf(id), targets.changedTypesOf(id)));
   const testsNothing = uncheckedRouters(trials);
   const testsPart = new Set(trials.flatMap(({ router, evidence }) => (evidence === 'counts' ? [] : router)));
   const groupOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, spread) ?? '';
@@ -83,16 +83,17 @@ export function bestFirst(
  */
 export function canariesAmong(
   ids: readonly string[],
-  { steps, cutOff }: { readonly steps: readonly Step[]; readonly cutOff?: readonly string[] },
-  effects: ReadonlyMap<string, RouterEffect>,
+  change: Models & { readonly steps: readonly Step[]; readonly cutOff?: readonly string[] },
+  stops: (router: string) => boolean,
 ): ReadonlySet<string> {
+  const { steps, cutOff } = change;
   const changesSpec = ({ kind, fields }: Step): boolean =>
     kind === 'router' && fields.some(({ field }) => field.startsWith('spec.'));
   const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
   const choices = [
-    ids.filter((id) => effects.get(id)?.changedTypes.length),
+    ids.filter((id) => targetsOf(change).newDataOf(id).length > 0),
     ids.filter((id) => cutOff?.includes(id)),
-    ids.filter((id) => withNewSpec.has(id) && !effects.get(id)?.stops),
+    ids.filter((id) => withNewSpec.has(id) && !stops(id)),
   ];
   return new Set(choices.find((choice) => choice.length > 0) ?? ids);
 }

@@ -5,8 +5,8 @@
 
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { ignoresSuccessor } from '../../../../messaging/rules/rollout/reports.js';
-import { routerEffects, touchedTypesIn } from '../../../../messaging/rules/rollout/router-effects.js';
 import { countOf } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { type Models, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { affectedRouters, routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
@@ -14,6 +14,8 @@ import { tooManyStoppedError } from './refusal-text.js';
 import { type FleetChange, fleetOf, type PlannedPolicy } from './split-stages.js';
 
 type Change = Omit<FleetChange, 'policy'>;
+
+const noEntities: Models['before'] = [];
 
 /**
  * The policy that the default stages imply. No earlier writes count against its allowance, because only the leader could track
@@ -32,15 +34,15 @@ export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): P
 }
 
 /** Whether the change affects what more than one router runs. If not, stages would protect no router. */
-export function affectsSeveralRouters({ before, after }: Pick<Change, 'before' | 'after'>): boolean {
-  return routerEffects(before, after).size > 1;
+export function affectsSeveralRouters(change: Models): boolean {
+  return targetsOf(change).routers.length > 1;
 }
 
 /** Whether the change affects several routers, and at least one of them could test new data, now or when it is back online. */
 export function hasRouterToTestOn(change: Change): boolean {
-  const effects = routerEffects(change.before, change.after);
+  const targets = targetsOf(change);
   const takesPart = handlerLookup(change);
-  return effects.size > 1 && effects.entries().some(([id, { changedTypes }]) => takesPart(id, changedTypes));
+  return affectsSeveralRouters(change) && targets.routers.some((id) => takesPart(id, targets.changedTypesOf(id)));
 }
 
 /** Whether several routers lose all their services, and at least one of them could report the harm. */
@@ -51,11 +53,10 @@ export function canDetectServiceLoss(change: Change, cutOff: readonly string[]):
 
 /** Refuses a write without stages that stops more programs than the first stage has routers. */
 export function stopRefusal(change: Change): QuorateError | null {
-  const { before, after, routers } = change;
-  const { appliedOf, isInService } = fleetOf(routers);
+  const { appliedOf, isInService } = fleetOf(change.routers);
   const takesPart = handlerLookup(change);
-  const { stopped } = affectedRouters(before, after, ignoresSuccessor(appliedOf, true));
-  const touched = touchedTypesIn(change);
+  const { stopped } = affectedRouters(change, ignoresSuccessor(appliedOf, true));
+  const touched = (id: string) => targetsOf(change).touchedTypesOf(id);
   // A router that runs without an entity has no config to lose, but its programs stop if it is created as disabled.
   const lostBy = (id: string) => (touched(id).length > 0 ? touched(id) : undefined);
   const serving = stopped.filter((id) => isInService(id) && takesPart(id, lostBy(id)));
@@ -77,8 +78,8 @@ export function handlerLookup({
   routers,
 }: Omit<Change, 'sizes'>): (router: string, types?: readonly string[]) => boolean {
   const views = new Map(routers.map((view) => [view.id, view]));
-  const held = [before, after].map((model) => routerEffects([], model));
-  const typesOf = (id: string): readonly string[] => held.flatMap((each) => each.get(id)?.changedTypes ?? []);
+  const held = [before, after].map((model) => targetsOf({ before: noEntities, after: model }));
+  const typesOf = (id: string): readonly string[] => held.flatMap((each) => each.changedTypesOf(id));
   const plain = routers.filter((view) => !isUnheard(view) && !view.refused && !reportOf(view)?.programs.length);
   const withoutHandlers = new Set(plain.flatMap(({ id }) => typesOf(id)));
   return (id, types) => {

@@ -2,13 +2,12 @@
 
 import { reportOf, withExpectedRules } from '../../../../messaging/rules/rollout/programs.js';
 import { textsWithRouters } from '../../../../messaging/rules/rollout/reports.js';
+import { type Models, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { allowsUnchecked, type Trial } from '../../../../messaging/rules/rollout/unchecked.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
-import type { ModelChange } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { memoized } from '../../../../messaging/util/memoize.js';
 import { tryOr } from '../../../../messaging/util/try-or.js';
 import { configOf, rulesType, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
-import { canonicalJson } from '../../../../messaging/wire/model/entity-hash.js';
 import { byIdOfKind } from '../../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
@@ -35,8 +34,6 @@ const rulesOf = memoized((config: Entity) =>
   })),
 );
 
-const dataOf = memoized(({ spec }: Entity) => canonicalJson(spec['data']));
-
 function configsIn(model: readonly Entity[]): (router: string, type: string) => Entity | undefined {
   const [routers, configs] = [routersById(model), byIdOfKind(model, 'config')];
   const reader = { get: (_kind: string, id: string) => configs.get(id) };
@@ -45,21 +42,19 @@ function configsIn(model: readonly Entity[]): (router: string, type: string) => 
 }
 
 /** Maps each router that gets new rules to the config that contains them. */
-export function newRulesIn({ before, after }: ModelChange): ReadonlyMap<string, Entity> {
-  if (!after.some(isRulesConfig)) return new Map();
-  const [had, has] = [configsIn(before), configsIn(after)];
+export function newRulesIn(change: Models): ReadonlyMap<string, Entity> {
+  const configs = byIdOfKind(change.after.filter(isRulesConfig), 'config');
+  if (configs.size === 0) return new Map();
+  const targets = targetsOf(change);
   return new Map(
-    routersById(after)
-      .keys()
-      .flatMap((id) => {
-        const [was, will] = [had(id, rulesType), has(id, rulesType)];
-        return will !== undefined && (was === undefined || dataOf(was) !== dataOf(will)) ? [[id, will] as const] : [];
-      }),
+    targets.routers
+      .flatMap((id) => targets.newDataOf(id))
+      .flatMap(({ router, config }) => [configs.get(config) ?? []].flat().map((rules) => [router, rules] as const)),
   );
 }
 
 /** The routers as they will report once they have their new rules. */
-export function withDeliveredRules(routers: readonly RouterView[], change: ModelChange): readonly RouterView[] {
+export function withDeliveredRules(routers: readonly RouterView[], change: Models): readonly RouterView[] {
   const configs = newRulesIn(change);
   return routers.map((view) => {
     const config = configs.get(view.id);
@@ -73,7 +68,7 @@ export function withDeliveredRules(routers: readonly RouterView[], change: Model
  * Returns one trial for each router and each rule that is new to it. A router tests a rule only if it has a config for that
  * rule.
  */
-export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]): readonly Trial[] {
+export function ruleTrialsIn(change: Models, routers: readonly RouterView[]): readonly Trial[] {
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];
   const has = configsIn(change.after);
@@ -94,7 +89,7 @@ export function ruleTrialsIn(change: ModelChange, routers: readonly RouterView[]
  * Returns warnings about the config types and paths that the new rules no longer cover. A typo in a type or a path may pass
  * every check on a site.
  */
-export function droppedCoverageWarnings(change: ModelChange): readonly string[] {
+export function droppedCoverageWarnings(change: Models): readonly string[] {
   const configs = newRulesIn(change);
   if (configs.size === 0) return [];
   const [had, has] = [configsIn(change.before), configsIn(change.after)];

@@ -3,12 +3,7 @@
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { programOf } from '../../../../messaging/rules/rollout/programs.js';
 import { hasReached, namesText } from '../../../../messaging/rules/rollout/reports.js';
-import {
-  isDisabledRouter,
-  type NewData,
-  newDataByRouter,
-  routerEffects,
-} from '../../../../messaging/rules/rollout/router-effects.js';
+import { type Models, type NewData, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import {
   allowsUnchecked,
   evidenceOf,
@@ -21,6 +16,7 @@ import { routersById } from '../../../../messaging/rules/rollout-policy/allowanc
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
+import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
 import { canonicalJson } from '../../../../messaging/wire/model/entity-hash.js';
 import { byIdOfKind } from '../../../../messaging/wire/model/entity-key.js';
 import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
@@ -30,12 +26,8 @@ import { allRunningConfigs } from '../../../client/read-running.js';
 import { handlerLookup } from './default-stages.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
-type Models = Pick<FleetChange, 'before' | 'after'>;
 type Fleet = Pick<FleetChange, 'before' | 'after' | 'routers'>;
 type Witness = Omit<Trial, 'subject'> & { readonly id: string; readonly willTest: boolean };
-
-/** A config that a router gets when it is enabled. */
-type Arrival = NewData & { readonly router: string };
 
 /** The newest changes of an entity, newest first. */
 interface History {
@@ -48,7 +40,7 @@ const dataOf = (config: Pick<Entity, 'spec'> | null | undefined): string | undef
   config ? canonicalJson(config.spec['data'] ?? {}) : undefined;
 
 /** A config that a router gets when it is enabled, with data that the router is not known to have run before. */
-interface Untried extends Arrival {
+interface Untried extends NewData {
   /** The request that stored the data. Null if the change itself writes it, and undefined if the history does not say. */
   readonly request: string | null | undefined;
 }
@@ -67,7 +59,7 @@ export async function enablingRefusal(client: ApiClient, change: Models): Promis
   const witnesses = witnessesIn(fleet);
   const byConfig = Map.groupBy(witnesses, ({ id }) => id);
   const single: Untried[] = [];
-  for (const [id, arrivals] of Map.groupBy(arrivalsOf(fleet, returning), (each) => each.id)) {
+  for (const [id, arrivals] of Map.groupBy(arrivalsOf(fleet, returning), (each) => each.config)) {
     const trials = byConfig.get(id) ?? [];
     if (trials.some(mayCount)) continue;
     const untried = await untriedArrivals(client, arrivals, stored.get(id));
@@ -86,7 +78,7 @@ export async function enablingRefusal(client: ApiClient, change: Models): Promis
 
 async function untriedArrivals(
   client: ApiClient,
-  arrivals: readonly Arrival[],
+  arrivals: readonly NewData[],
   config: Entity | undefined,
 ): Promise<readonly Untried[]> {
   if (config === undefined) return arrivals.map((each) => ({ ...each, request: null }));
@@ -97,8 +89,8 @@ async function untriedArrivals(
   const request = history.changes.find(({ before }) => dataOf(before) !== data)?.requestId;
   const untried: Untried[] = [];
   for (const each of arrivals)
-    if (dataWhenDisabled(await historyOf('router', each.router), config, history) !== each.data)
-      untried.push({ ...each, request: each.data === data ? request : null });
+    if (dataWhenDisabled(await historyOf('router', each.router), config, history) !== each.to)
+      untried.push({ ...each, request: each.to === data ? request : null });
   return untried;
 }
 
@@ -123,11 +115,12 @@ async function withoutCanary(
 }
 
 /** The configs for which the returning routers have a rule or a handler. */
-function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arrival[] {
+function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly NewData[] {
   const routers = change.routers.map((view) => (returning.has(view.id) ? { ...view, refused: null } : view));
   const takesPart = handlerLookup({ ...change, routers });
-  return [...newDataByRouter(change.before, change.after)]
-    .flatMap(([router, configs]) => (returning.has(router) ? configs.map((config) => ({ router, ...config })) : []))
+  const targets = targetsOf(change);
+  return [...returning]
+    .flatMap((router) => targets.newDataOf(router))
     .filter(({ router, type }) => takesPart(router, [type]));
 }
 
@@ -135,13 +128,13 @@ function arrivalsOf(change: Fleet, returning: ReadonlySet<string>): readonly Arr
 function witnessesIn({ before, after, routers }: Fleet): readonly Witness[] {
   const { isOnline, appliedOf, isCurrent } = fleetOf(routers);
   const configs = configsById(after);
-  const effects = routerEffects(before, after);
+  const targets = targetsOf({ before, after });
   const online = [...routersById(after).values()].filter((each) => isOnline(each.id) && !isDisabledRouter(each));
   const witnessOf = (router: string, config: Entity): Witness | [] => {
     const type = typeOfConfig(config);
     const report = appliedOf(router);
     const program = programOf(report, type);
-    const willTest = effects.get(router)?.changedTypes.includes(type) === true;
+    const willTest = targets.changedTypesOf(router).includes(type);
     const runs = isCurrent(router, type) && program?.health?.healthy !== false;
     if (program === undefined || !(willTest || runs)) return [];
     const evidence = evidenceOf(report, { type, allowsUnchecked: allowsUnchecked(config.tags) }, !willTest);

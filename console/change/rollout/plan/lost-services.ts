@@ -1,7 +1,7 @@
 /** Finds the routers that a change takes services from. Access policies give a router its services. Pure. */
 
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { isDisabledRouter } from '../../../../messaging/rules/rollout/router-effects.js';
+import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
 import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
 import { haveSameLinks, isEntity, ModelGraph } from '../../../../messaging/wire/model/graph.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';

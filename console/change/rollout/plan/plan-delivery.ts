@@ -6,8 +6,8 @@
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { overlapError } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { isDisabledRouter, routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
 import type { StageSize } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { stageBeginnings } from '../../../../messaging/rules/rollout/windows.js';
 import { idsOf, isWellIn } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { limitedRouters, routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
@@ -18,6 +18,7 @@ import {
 } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
+import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
 import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
 import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
@@ -285,7 +286,7 @@ async function planAtOnce(
   const limit = policy?.allowance.limit ?? Infinity;
   const firsts = configuredRouters(after);
   for (const id of configuredRouters(before)) firsts.delete(id);
-  const limited = limitedRouters(before, after);
+  const limited = limitedRouters(change);
   if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
   // Stages apply to `create` and `import` too, but those commands have no steps that could be staged.
   const missed = change.steps.length === 0 && !isCopy ? staging : null;
@@ -303,8 +304,7 @@ async function planAtOnce(
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeManualFiles(view) ? view.id : []));
   if (missed && running.length > (policy ?? impliedPolicy({ ...change, ...missed, routers })).allowance.limit)
     return refused(firstConfigsError(running));
-  const effects = routerEffects(before, after);
-  const given = routers.filter(({ id }) => effects.get(id)?.changedTypes.length);
+  const given = routers.filter(({ id }) => targetsOf(change).newDataOf(id).length > 0);
   const away = given.some(({ online }) => online) ? [] : idsOf(given);
   const stops = `this STOPS ${stopping.length} ${nounOf(stopping, routers)}s`;
   const gives = `this gives ${running.length} running routers`;

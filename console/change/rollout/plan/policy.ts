@@ -1,6 +1,6 @@
 import { type ProgramReport, reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { ignoresSuccessor, namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
+import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { admitRollout, isWellIn, type ProposedRollout } from '../../../../messaging/rules/rollout-policy/admission.js';
 import {
   type AffectedRouters,
@@ -31,7 +31,7 @@ export interface Impact extends AffectedRouters {
 
 export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
   const fleet = fleetOf(routers);
-  const all = affectedRouters(before, after, ignoresSuccessor(fleet.appliedOf, policy != null));
+  const all = affectedRouters({ before, after }, ignoresSuccessor(fleet.appliedOf, policy != null));
   const counts = policy ? fleet.isInService : fleet.isOnline;
   const changed = all.changed.filter(counts);
   const stopped = all.stopped.filter(counts);
@@ -54,11 +54,10 @@ export function usesStages(
 ): boolean {
   const { changed, refusal, isStageable } = impactOf(change);
   if (refusal !== null) return isStageable;
-  const effects = routerEffects(change.before, change.after);
   const able = change.routers.filter((view) =>
     changed.includes(view.id)
       ? Boolean(reportOf(view)?.programs.length)
-      : mayServeManualFiles(view, effects.get(view.id)?.changedTypes ?? []),
+      : mayServeManualFiles(view, targetsOf(change).changedTypesOf(view.id)),
   );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
   return !isBlocked && able.some(({ online }) => online);

@@ -1,6 +1,6 @@
 /** Prepares an `apply` that takes the place of a stalled rollout, as a new revision does in Kubernetes. Pure. */
 
-import { newDataByRouter } from '../../../../messaging/rules/rollout/router-effects.js';
+import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nextOfConfig, withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
@@ -52,10 +52,9 @@ export function asReplacement(
 }
 
 function getsUntriedData({ before, after }: Change, held: readonly Entity[]): (router: string) => boolean {
-  const sinceStable = newDataByRouter(before, after);
-  const sinceStalled = newDataByRouter(held, after);
+  const [sinceStable, sinceStalled] = [targetsOf({ before, after }), targetsOf({ before: held, after })];
   return (router) =>
-    (sinceStable.get(router) ?? []).some(({ id }) => sinceStalled.get(router)?.some((each) => each.id === id));
+    sinceStable.changedTypesOf(router).some((type) => sinceStalled.changedTypesOf(router).includes(type));
 }
 
 /**

@@ -69,10 +69,10 @@ export function splitStages(
   input: FleetChange,
   ruleTrials: readonly Trial[],
 ): string[][] {
-  const { before, after, routers, sizes, spread, policy } = input;
+  const { after, routers, sizes, spread, policy } = input;
   const trialsOf = Map.groupBy(ruleTrials, ({ router }) => router);
   const reached = new Map(
-    reachedBy(before, after, fleetOf(routers)).map((each) => [
+    reachedBy(input, fleetOf(routers)).map((each) => [
       each.id,
       { ...each, rules: trialsOf.get(each.id)?.map(({ subject }) => subject) },
     ]),

@@ -12,9 +12,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../../messaging/contents/stored-plan.js';
 import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../../messaging/rules/rollout/reports.js';
-import { routerEffects } from '../../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import {
   hasOnlyUnchecked,
   type Trial,
@@ -110,20 +110,21 @@ export function planStages(given: StageInput): StagePlan | null {
   const reportIn = inChange(() => given);
   const appliedOf = (id: string) => reportIn(id, fleet.appliedOf(id));
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
-  const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
+  const targets = targetsOf(input);
+  const stops = (id: string): boolean => targets.stops(id, ignoresSuccessor(appliedOf, input.policy != null));
   // Only a policy protects an offline router from being stopped.
   const counts = input.policy ? isInService : isOnline;
-  if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !effects.get(id)?.stops))) return null;
+  if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !stops(id)))) return null;
   const canTakePart = (id: string): boolean => {
     const applied = appliedOf(id);
-    if (applied === undefined || effects.get(id)?.changedTypes.some((type) => ignores(id, type))) return false;
+    if (applied === undefined || targets.changedTypesOf(id).some((type) => ignores(id, type))) return false;
     const needed = staged.get(id)?.filter(({ placement }) => placement.type === 'shared') ?? [];
     return needed.every(({ step }) => handlesType(applied, typeOfConfig(step.entity)));
   };
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
   const known = all.filter((id) => staged.has(id) && views.has(id));
-  const canaries = canariesAmong(known, input, effects);
+  const canaries = canariesAmong(known, input, stops);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   const offline = all.filter((id) => views.has(id) && !isOnline(id));
   if (!witnesses.some(canTakePart))
@@ -138,7 +139,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const best = bestFirst(affected.filter(canTakePart), input, { effects, trials, ruleTrials, appliedOf, sharedOf });
+  const best = bestFirst(affected.filter(canTakePart), input, { trials, ruleTrials, appliedOf, sharedOf });
   const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
   const losers = best.filter((id) => cutOff.has(id));
   const candidates = [...new Set([...losers, ...best])];
@@ -148,12 +149,12 @@ export function planStages(given: StageInput): StagePlan | null {
   const sized = chooseStages(input, { all, candidates, away, bystanders });
   if (input.sizes[0]?.type === 'selector') refuseUncheckedStage(input.sizes[0].text, new Set(sized[0]), trials, atOnce);
   const chosen = withExposedFirst(sized, candidates, input);
-  const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
+  const stopped = all.filter((id) => isInService(id) && stops(id));
   if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
     throw tooManyStoppedError(stopped.filter(counts), input);
   const ordered = withLoserFirst(
     splitStages(chosen, candidates, input, ruleTrials),
-    losers.filter((id) => !effects.has(id)),
+    losers.filter((id) => !targets.has(id)),
     cutOff,
   );
   const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);

@@ -27,7 +27,7 @@ export interface Participant {
   readonly isNew: boolean;
   /** The configs of which it gets new data. `isStaged`: through `spec.next`. */
   readonly configs: readonly {
-    readonly id: string;
+    readonly config: string;
     readonly type: string;
     readonly isStaged: boolean;
     readonly allowsUnchecked?: boolean;
@@ -160,7 +160,7 @@ function changesIn(stage: Stage) {
       isDisabled: own.some(({ patch }) => patch.spec?.['disabled'] === true),
       configs: changed.flatMap((id) =>
         typesOf([id]).map((type) => ({
-          id,
+          config: id,
           type,
           isStaged: stagedFor.get(id)?.has(router) === true,
           allowsUnchecked: isUncheckedAllowed(id),

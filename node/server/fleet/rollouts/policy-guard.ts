@@ -2,9 +2,9 @@
 
 import { expectingRules } from '../../../../messaging/rules/rollout/delivered-rules.js';
 import { hasReached } from '../../../../messaging/rules/rollout/reports.js';
-import { touchedTypesIn } from '../../../../messaging/rules/rollout/router-effects.js';
 import { inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { countOf, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import { type Models, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { type ReportingFleet, trialsIn, uncheckedRefusal } from '../../../../messaging/rules/rollout/unchecked.js';
 import {
   admitRollout,
@@ -14,11 +14,7 @@ import {
   spreadConflict,
 } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { allowanceRefusal, isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
-import {
-  type ModelChange,
-  repeatedChange,
-  repetitionRefusal,
-} from '../../../../messaging/rules/rollout-policy/failed-changes.js';
+import { repeatedChange, repetitionRefusal } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { afterWrites } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
 import { checkPolicy, policyText } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -156,14 +152,10 @@ export class PolicyGuard {
     return { ...remembered, reservation: admitRollout(policy, rollout, fleet) };
   }
 
-  #fleetIn(change: ModelChange): Fleet & ReportingFleet {
+  #fleetIn(change: Models): Fleet & ReportingFleet {
     const reportIn = inChange(() => change);
-    let typesOf: ((router: string) => readonly string[]) | undefined;
-    const expected = ({ id, applied }: Pick<Progress, 'id' | 'applied'>) => {
-      if (applied?.changedByRules === undefined) return applied;
-      typesOf ??= touchedTypesIn(change);
-      return expectingRules(applied, typesOf(id));
-    };
+    const expected = ({ id, applied }: Pick<Progress, 'id' | 'applied'>) =>
+      expectingRules(applied, targetsOf(change).touchedTypesOf(id));
     const reports = new Map(
       Array.from(this.#deps.reports().progress(), (each) => [each.id, reportIn(each.id, expected(each))]),
     );
@@ -181,7 +173,7 @@ export class PolicyGuard {
    * What a plan would do to the routers and their configs, apart from staged data.
    * @param originalOf needed if some of its writes are in the model
    */
-  changeOf({ writes }: RolloutPlan, originalOf?: (kind: string, id: string) => Entity | undefined): ModelChange {
+  changeOf({ writes }: RolloutPlan, originalOf?: (kind: string, id: string) => Entity | undefined): Models {
     const held = [...this.#routers(), ...configsOf(this.#deps.model, writes)];
     const before = (originalOf ? held.flatMap(({ kind, id }) => originalOf(kind, id) ?? []) : held).map(
       withoutStagedData,

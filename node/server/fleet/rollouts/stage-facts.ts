@@ -2,8 +2,7 @@
 
 import { effectOfRules, expectingRules } from '../../../../messaging/rules/rollout/delivered-rules.js';
 import { lostTypesOf, programOf } from '../../../../messaging/rules/rollout/programs.js';
-import { handlesType } from '../../../../messaging/rules/rollout/reports.js';
-import { unintendedStop } from '../../../../messaging/rules/rollout/router-effects.js';
+import { handlesType, unintendedStop } from '../../../../messaging/rules/rollout/reports.js';
 import { evidenceOf } from '../../../../messaging/rules/rollout/unchecked.js';
 import { exposedTo } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { rulesType } from '../../../../messaging/wire/kinds/config.js';
@@ -322,7 +321,7 @@ function verdictOnStagedData(configs: Participant['configs'], applied: Progress[
   if (wait[0] !== undefined)
     return { state: 'waiting', until: wait[0].until, types: wait.flatMap(({ types }) => types) };
   const rejection = applied?.rejected.find(
-    ({ kind, id }) => kind === 'config' && staged.some((each) => each.id === id),
+    ({ kind, id }) => kind === 'config' && staged.some(({ config }) => config === id),
   );
   return rejection && { state: 'rejected', rejection, final: rejection.final };
 }

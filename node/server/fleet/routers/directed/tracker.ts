@@ -3,9 +3,9 @@
  * the time that it first hears of a directed router, so any member can answer a sync, and a new leader continues at once.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isDisabledRouter } from '../../../../../messaging/rules/rollout/router-effects.js';
 import { SerialQueue } from '../../../../../messaging/util/serial-queue.js';
 import type { HistoryLink } from '../../../../../messaging/wire/history-mark.js';
+import { isDisabledRouter } from '../../../../../messaging/wire/kinds/router.js';
 import type { ModelGraph } from '../../../../../messaging/wire/model/graph.js';
 import { comparable, isSamePosition, type Position } from '../../../../../messaging/wire/position.js';
 import type { PartDelta } from '../../../../../messaging/wire/schemas/directed.js';

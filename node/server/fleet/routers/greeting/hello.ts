@@ -2,9 +2,9 @@
 
 import { configWithReferences } from '../../../../../messaging/rules/model/plain-readers.js';
 import { revokedTag } from '../../../../../messaging/rules/registers/revocation.js';
-import { isDisabledRouter } from '../../../../../messaging/rules/rollout/router-effects.js';
 import { shellOperands } from '../../../../../messaging/util/shell-word.js';
 import { QuorateError, type WireError } from '../../../../../messaging/wire/errors.js';
+import { isDisabledRouter } from '../../../../../messaging/wire/kinds/router.js';
 import { comparable, type Position } from '../../../../../messaging/wire/position.js';
 import {
   agreeVersion,

@@ -1,6 +1,6 @@
 /** Keeps the known routers in step with the disk and the model: it recalls them, finds out about them, and forgets them. */
 import { retiredTag } from '../../../../../messaging/rules/registers/revocation.js';
-import { isDisabledRouter } from '../../../../../messaging/rules/rollout/router-effects.js';
+import { isDisabledRouter } from '../../../../../messaging/wire/kinds/router.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import type { RouterServiceOptions } from '../contract.js';
 import type { DirectedDelivery } from '../directed/index.js';

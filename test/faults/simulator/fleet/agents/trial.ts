@@ -1,6 +1,6 @@
 /** Plays a plan: each round has troubles and a change, and ends with a good change on a fleet without troubles. */
 
-import { dataReader } from '../../../../../messaging/rules/rollout/router-effects.js';
+import { dataReader } from '../../../../../messaging/rules/rollout/targets.js';
 import type { Fleet } from '../fleet.js';
 import { clusterName } from '../site.js';
 import { AgentRouter } from './agent-router.js';
@@ -259,7 +259,7 @@ export class AgentTrial {
       const configs = ['shared', `site-${id}`].flatMap((name) => entities.filter((each) => each.name === name));
       if (configs.length < 2 || routers.find((view) => view.id === id)?.applied?.rejectedCount !== 0) continue;
       // A rollout that stands still has staged data for some routers.
-      const applied = configs.map((config) => JSON.parse(dataReader(config)(id)[1]) as Part);
+      const applied = configs.map((config) => JSON.parse(dataReader(config)(id)) as Part);
       const running = program.running?.parts;
       if (versionsOf(applied) !== versionsOf(running))
         return `${id} reports ${versionsOf(applied)} as applied, and runs ${versionsOf(running) || 'nothing'}`;

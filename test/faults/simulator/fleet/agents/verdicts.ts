@@ -1,6 +1,6 @@
 /** Compares what `routers configs` and `quorate routers` say of each router with what its program runs. */
 import { allRunningConfigs } from '../../../../../console/client/read-running.js';
-import { dataReader } from '../../../../../messaging/rules/rollout/router-effects.js';
+import { dataReader } from '../../../../../messaging/rules/rollout/targets.js';
 import { QuorateError } from '../../../../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../../../../messaging/wire/kinds/config.js';
 import { isCurrent } from '../../../../../messaging/wire/schemas/running-configs.js';
@@ -29,7 +29,7 @@ export async function falseVerdict(
     const view = views.find((each) => each.id === id);
     for (const config of configs.filter((each) => assigned.includes(each.id))) {
       const type = types.find((each) => each === typeOfConfig(config));
-      const { version } = JSON.parse(dataReader(config)(id)[1]) as Part;
+      const { version } = JSON.parse(dataReader(config)(id)) as Part;
       if (type === undefined || runs(program, version)) continue;
       if (rows.some((row) => row.type === type && row.routers.includes(id) && isCurrent(row)))
         return `routers configs calls ${version} current on ${id}`;

@@ -3,7 +3,6 @@ import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../../../console/change/flows/edits.js';
 import type { Step } from '../../../../../console/change/reconcile/step.js';
 import { planStages } from '../../../../../console/change/rollout/plan/stage-plan.js';
-import { routerEffects } from '../../../../../messaging/rules/rollout/router-effects.js';
 import { parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../../messaging/wire/schemas/router.js';
@@ -154,41 +153,6 @@ test('a router that gets no new data is no canary for those that do', (t) => {
   const costly = entity('router', 'edge-9', { configs: ['web'], cost: 5 });
   t.deepEqual(planOf(fleet, [...tagged, costly], everyone, '1')?.plan.stages[0], ['edge-9']);
   t.deepEqual(planOf(fleet, tagged, everyone, '1')?.plan.stages[0], ['edge-1'], 'tags alone are still staged');
-});
-
-test('the effect on a router follows from the data that it runs', (t) => {
-  const before = [
-    config('web', 80),
-    config('copy', 80),
-    config('new', 81),
-    entity('config', 'dns', { type: 'dns.v1' }),
-    entity('config', 'web2', { type: 'web.v2' }),
-    router('a', ['web']),
-  ];
-  const staged = (id: string) =>
-    entity('config', 'web', { ...config('web', 80).spec, next: { data: {}, routers: [id] } });
-  const [stops, changes] = [
-    { stops: true, changedTypes: [] },
-    { stops: false, changedTypes: ['web.v1'] },
-  ];
-  const table = [
-    [router('a', ['web'], 'lab'), undefined],
-    [router('a', ['copy']), undefined],
-    [{ ...config('web', 80), tags: { a: 'b' } }, undefined],
-    [config('new', 82), undefined],
-    [staged('b'), undefined],
-    [staged('a'), changes],
-    [config('web', 81), changes],
-    [router('a', ['new']), changes],
-    [router('a', ['web', 'dns']), { stops: false, changedTypes: ['dns.v1'] }],
-    [router('a', []), stops],
-    [entity('router', 'a', { configs: ['new'], disabled: true }), stops],
-    [router('a', ['dns']), { stops: true, changedTypes: ['dns.v1'] }],
-    [router('a', ['web2']), { stops: false, changedTypes: ['web.v2'] }],
-  ] as const;
-  for (const [changed, effect] of table)
-    t.deepEqual(routerEffects(before, changeOf(before, [changed]).after).get('a'), effect, JSON.stringify(changed));
-  t.deepEqual([routerEffects(before, []).get('a'), routerEffects([], before).get('a')], [stops, changes]);
 });
 
 test('an update keeps its stages if it points routers at another config', (t) => {

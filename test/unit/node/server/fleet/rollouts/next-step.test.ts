@@ -3,7 +3,7 @@
 import test from 'ava';
 import { readReport } from '../../../../../../messaging/rules/rollout/programs.js';
 import { skipRefusal } from '../../../../../../messaging/rules/rollout/report-verdict.js';
-import { unintendedStop } from '../../../../../../messaging/rules/rollout/router-effects.js';
+import { unintendedStop } from '../../../../../../messaging/rules/rollout/reports.js';
 import type { Rejection } from '../../../../../../messaging/wire/schemas/rollout.js';
 import { hasStalled } from '../../../../../../node/server/fleet/rollouts/next-step.js';
 import {

@@ -65,7 +65,7 @@ function outcomeOf(before: Site, after: Site | ((nowMs: number) => Site), change
   const rollout = stagedRolloutSchema.parse(
     JSON.parse(JSON.stringify({ ...begun, ...conditions, stage: 1, written: 1 })),
   );
-  const configs = changed.map((type) => ({ id: type, type, isStaged: false, subjects: [wholeChange, type] }));
+  const configs = changed.map((type) => ({ config: type, type, isStaged: false, subjects: [wholeChange, type] }));
   const subjects = configs.flatMap((each) => each.subjects);
   const router: Participant = {
     id: 'a',
