@@ -25,8 +25,9 @@ import { type Operator, requireAccess } from '../session/access.js';
 import type { Session } from '../session/session.js';
 import { type ConfirmFlags, confirm, type Question } from '../terminal/confirm.js';
 import type { CommandContext, ExitCode } from '../terminal/context.js';
+import { delayingExit } from '../terminal/exit-delay.js';
 import { type Described, describedIn } from './rollout/drive/own-configs.js';
-import { startRollout } from './rollout/drive/start.js';
+import { prepareRollout } from './rollout/drive/start.js';
 import type { UnfinishedRollout } from './rollout/drive/unfinished.js';
 import {
   type CompletedRollout,
@@ -34,8 +35,9 @@ import {
   followRollout,
   judgeRollout,
   printCompleted,
-  rolloutCommand,
 } from './rollout/flows/follow.js';
+import { pausedIfInterrupted } from './rollout/flows/interrupt.js';
+import { rolloutCommand } from './rollout/flows/rollout-command.js';
 import {
   isWaiting,
   prepareWait,
@@ -236,7 +238,10 @@ async function rollOut(
   }
   if (last !== null) return last;
   if (staged === undefined) return null;
-  const rollout = await startRollout(client, staged, requestId);
+  const start = await prepareRollout(client, staged, requestId);
+  context.signal.throwIfAborted();
+  // If a signal arrives during the request, the rollout may have started, and must still be paused.
+  const rollout = await delayingExit(start().then((started) => pausedIfInterrupted(context, client, started)));
   return followRollout(context, client, { rollout, stages: staged.planned.plan.stages }, drive);
 }
 

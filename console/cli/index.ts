@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { keptFiles } from '../../messaging/files/keep-aside.js';
 import { QuorateError, toQuorateError, type WireError } from '../../messaging/wire/errors.js';
 import { aborted, type ExitCode, usageError } from '../terminal/context.js';
+import { awaitExitDelays } from '../terminal/exit-delay.js';
 import { type Io, Output, type OutputOptions } from '../terminal/output.js';
 import { exitAfterFlush, outputFailure, processIo } from '../terminal/process-streams.js';
 import { catalogue, type Entry } from './catalogue.js';
@@ -98,7 +99,7 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
       // A second signal means that the user does not want to wait for an orderly stop.
       if (signalled !== undefined) process.exit(exitOnSignal[signal]);
       signalled = signal;
-      stop.abort();
+      stop.abort(new DOMException('This operation was aborted', { name: 'AbortError', cause: signal }));
     };
     process.on(signal, listener);
     return { signal, listener };
@@ -145,6 +146,7 @@ async function runCommand(line: ParsedLine<Entry>, out: Output, args: readonly s
 async function tooSlowToStop(signal: AbortSignal): Promise<undefined> {
   await aborted(signal);
   await sleep(stopGraceMs);
+  await awaitExitDelays();
 }
 
 function exitCodeOf(error: unknown): ExitCode {

@@ -9,7 +9,7 @@ import { gateText } from '../../messaging/rules/health/word/version-reasons.js';
 import { wallTime } from '../../messaging/util/steady-time.js';
 import type { OperationView } from '../../messaging/wire/schemas/operations.js';
 import type { Rejections } from '../../messaging/wire/schemas/rollout.js';
-import { rolloutCommand } from '../change/rollout/flows/follow.js';
+import { rolloutCommand } from '../change/rollout/flows/rollout-command.js';
 import { shellLines } from '../presentation/aimed-commands.js';
 import { pickColumns } from '../presentation/columns/column.js';
 import { memberColumns } from '../presentation/columns/members.js';

@@ -154,19 +154,20 @@ function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: Pick
   if (undoing)
     return { ...about, sentence: `${what} is being undone.`, remedy: `If that does not end: ${rollout('abort')}` };
   const at = stageText(stage, stages);
+  const pause = `${what} is paused ${summary.passedAt === undefined ? 'in' : 'after'} ${at}${pausedText(summary, nowMs)}`;
   if (driven)
     return {
       code: 'rollout-running',
       level: 'info',
       node: null,
       sentence: paused
-        ? `${what} is paused after ${at}${pausedText(summary, nowMs)}.`
+        ? `${pause}.`
         : `${what} is at ${at}${summary.waiting ? `, and waits for a window (${waitingText(summary.waiting)})` : ''}.`,
       remedy: paused ? `Continue it: ${rollout('resume')}` : `Follow it: ${rollout('status')}`,
     };
   return {
     ...about,
-    sentence: `${what} stands still at ${at}: no command is driving it.`,
+    sentence: paused ? `${pause}: its command was interrupted.` : `${what} stands still at ${at}, which has failed.`,
     remedy: `Continue it with ${rollout('resume')}, or undo its changes with ${rollout('abort')}.`,
   };
 }

@@ -4,7 +4,12 @@ import { excusedText, foreignHarmText } from '../../messaging/rules/rollout/repo
 import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
 import { waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
-import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
+import {
+  isPaused,
+  type RolloutView,
+  type StagedRollout,
+  type StageProgress,
+} from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { type Aim, aimedText } from './aimed-commands.js';
 import { formatAge, formatDuration, plural } from './format.js';
@@ -13,6 +18,11 @@ import { clean } from './text.js';
 /** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */
 export function stageText(stage: number, stages: number): string {
   return `stage ${Math.max(1, stage)} of ${stages}`;
+}
+
+/** Whether the rollout is paused for any cause, which includes the interruption of its command. */
+export function isShownAsPaused({ rollout, driven }: Pick<RolloutView, 'rollout' | 'driven'>): boolean {
+  return rollout?.state === 'running' && rollout.halted === undefined && (isPaused(rollout) || !driven);
 }
 
 /** Routers with long keepalive intervals must answer before they get a change. */
@@ -24,9 +34,9 @@ export function returnText(routers: readonly string[]): string {
 }
 
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
-export function progressText(progress: StageProgress, isDriven = true): string {
+export function progressText(progress: StageProgress, isJudged = true): string {
   const counts = outcomeText(progress.routers) + (progress.excused ? `, ${excusedText(progress.excused)}` : '');
-  return (progress.state === 'baking' || progress.harmedByOthers) && isDriven
+  return (progress.state === 'baking' || progress.harmedByOthers) && isJudged
     ? `${counts}; ${stageStateText(progress)}`
     : counts;
 }
@@ -77,8 +87,11 @@ export function policyNote(leader: NodeStatus | undefined, aim?: Aim): string | 
 }
 
 /** ` (5 min so far)`, to follow a statement that the rollout is paused. Empty if the leader did not record when the pause began. */
-export function pausedText({ passedAt }: Pick<StagedRollout, 'passedAt'>, nowMs: number): string {
-  return passedAt === undefined ? '' : ` (${formatAge(nowMs - passedAt)} so far)`;
+export function pausedText(
+  { passedAt, stage, passed = stage }: Pick<StagedRollout, 'passedAt' | 'stage' | 'passed'>,
+  nowMs: number,
+): string {
+  return passedAt === undefined || passed < stage ? '' : ` (${formatAge(nowMs - passedAt)} so far)`;
 }
 
 export const heldText = (title: string): string =>

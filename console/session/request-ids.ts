@@ -67,7 +67,9 @@ function explained(
   // A rollout is found by its input, and `apply` has no such flag.
   const again = /^rollout\.(start|advance|end)$/.test(verb)
     ? 'Or repeat the command, which continues an unfinished rollout.'
-    : `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
+    : verb === 'rollout.pause'
+      ? 'Or repeat the command.'
+      : `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
       remedy: `${remedyOfCause(failure.code, error)}Check the result: \`${show}\`. ${again}`,
@@ -93,6 +95,7 @@ function commandThatShows(verb: ApiVerb, params: Readonly<Record<string, unknown
       return `quorate operations show ${shellOperands(String(params['id']))}`;
     case 'rollout.start':
     case 'rollout.advance':
+    case 'rollout.pause':
     case 'rollout.end':
       return 'quorate rollout status';
     case 'rollout.set-policy':

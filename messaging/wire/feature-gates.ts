@@ -138,6 +138,10 @@ export const featureGates = {
     since: 15,
     summary: 'A router may have windows, outside which it takes only a change with `--now`.',
   },
+  'rollout-pause': {
+    since: 16,
+    summary: 'The leader drives every rollout to its end, unless an operator pauses it.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

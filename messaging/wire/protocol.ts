@@ -10,7 +10,7 @@ import { QuorateError } from './errors.js';
 /** Version carried by JSON messages that need no later one (API, status, events, router messages). */
 export const protocolVersion = 1;
 /** The versions that this build understands. */
-export const supportedVersions: VersionRange = { min: 1, max: 15 };
+export const supportedVersions: VersionRange = { min: 1, max: 16 };
 
 /**
  * The oldest protocol version that a member accepts of other members, and a command of a controller. It is not

@@ -5,11 +5,12 @@ import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { isPaused } from '../../../messaging/wire/schemas/stages.js';
 import { allRouters } from '../../client/read-routers.js';
 import { plural } from '../../presentation/format.js';
+import { isShownAsPaused } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import type { CommandContext } from '../../terminal/context.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
-import { rolloutCommand } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
+import { rolloutCommand } from '../rollout/flows/rollout-command.js';
 import { sharedPart } from '../rollout/plan/in-the-way.js';
 import { compareWithRollout, type RolloutComparison, withoutDelivered } from '../rollout/plan/left-to-rollouts.js';
 import type { RolloutState } from '../rollout/plan/plan-delivery.js';
@@ -56,7 +57,7 @@ export async function planAroundRollouts(context: CommandContext, state: Rollout
   for (const { unfinished } of plan.steps.length > 0 ? delivering : []) {
     const { rollout, driven } = unfinished;
     const what = clean(`a part of these files is left to the rollout of ${rollout.title} by ${rollout.startedBy}`);
-    const how = isPaused(rollout) ? 'is paused' : driven ? undefined : 'stands still';
+    const how = isShownAsPaused(unfinished) ? 'is paused' : driven ? undefined : 'stands still';
     if (how === undefined) out.note(`${what[0]?.toUpperCase()}${what.slice(1)}.`);
     else out.warn(`${what}, which ${how}. Continue it with \`${rolloutCommand(context, 'resume', rollout)}\``);
   }

@@ -7,7 +7,7 @@ import { QuorateError } from '../../../messaging/wire/errors.js';
 import { ModelGraph } from '../../../messaging/wire/model/graph.js';
 import type { ApiResult } from '../../../messaging/wire/schemas/api.js';
 import type { Entity, EntityPatch } from '../../../messaging/wire/schemas/model.js';
-import type { StagedRollout } from '../../../messaging/wire/schemas/stages.js';
+import { type StagedRollout, stageTimeoutDefaultMs } from '../../../messaging/wire/schemas/stages.js';
 import { readModel } from '../../client/read-model.js';
 import type { EntityDocument } from '../../model-files/entity-document.js';
 import { type Draft, type EntityRules, entityRules } from '../../model-files/entity-rules.js';
@@ -15,8 +15,8 @@ import { fieldChanges } from '../../presentation/field-changes.js';
 import { byText } from '../../presentation/format.js';
 import type { Step } from '../reconcile/step.js';
 import { TrialModel } from '../reconcile/trial-model.js';
-import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../rollout/drive/drive.js';
-import { startRollout } from '../rollout/drive/start.js';
+import { driveRollout } from '../rollout/drive/drive.js';
+import { prepareRollout } from '../rollout/drive/start.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
 import { planDelivery, readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
@@ -198,10 +198,9 @@ export async function prepareEdit(
 }
 
 export const startPrepared = (client: ApiClient, prepared: PreparedEdit): Promise<StagedRollout> =>
-  startRollout(client, { ...prepared, retry });
+  prepareRollout(client, { ...prepared, retry }).then((start) => start());
 
-/** Lets the leader drive the rollout, and follows it to its end. */
-export async function driveDetached({ client, signal }: Planning, rollout: StagedRollout): Promise<StagedRollout> {
-  const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
-  return followLeader(client, await driveRollout(client, rollout, options), options);
+/** Sets the rollout in motion, also if an operator has paused it, and follows it. */
+export function resumeAndFollow({ client, signal }: Planning, rollout: StagedRollout): Promise<StagedRollout> {
+  return driveRollout(client, rollout, { timeoutMs: stageTimeoutDefaultMs, resume: true, signal });
 }

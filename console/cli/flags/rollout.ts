@@ -20,7 +20,7 @@ export const driveSettings = {
   }),
   detach: switchSetting({
     flag: 'detach',
-    describe: 'Return at once, and let the leader finish the rollout',
+    describe: 'Return at once, without following the rollout',
   }),
 } as const satisfies SettingTable;
 

@@ -4,7 +4,14 @@ import { formatDuration, plural } from '../../util/words.js';
 import { shortened } from '../../wire/kinds/document.js';
 import type { clusterEventTypes } from '../../wire/schemas/events.js';
 import { rolloutListedMax } from '../../wire/schemas/rollout.js';
-import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from '../../wire/schemas/stages.js';
+import {
+  type EndedRollout,
+  hasStagePassed,
+  isMoving,
+  isPaused,
+  isUnfinished,
+  type StagedRollout,
+} from '../../wire/schemas/stages.js';
 import { excusedText } from './report-verdict.js';
 import { waitingText } from './windows.js';
 
@@ -24,7 +31,8 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
     const replacing = now.replaced === undefined ? '' : `; it replaces the stalled rollout of ${now.replaced.title}`;
     return event('rollout.started', `started by ${now.startedBy}: ${plan}${replacing}`);
   }
-  if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
+  const isInterrupted = isMoving(before) && !isMoving(now) && now.state === 'running' && !now.halted;
+  if (isInterrupted || (isPaused(now) && !isPaused(before))) return event('rollout.paused', `is ${pauseText(now)}`);
   if (now.waiting && !before.waiting)
     return event('rollout.waiting', `waits for windows in ${stageOf(now)}: ${waitingText(now.waiting)}`);
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
@@ -49,6 +57,12 @@ export function stopText(rollout: StagedRollout): string {
   return reason === undefined
     ? `was aborted by ${endedBy} in ${stageOf(rollout)}`
     : `failed in ${stageOf(rollout)}: ${reason}`;
+}
+
+/** `paused after stage 1 of 3`, or `paused by alice in stage 2 of 3` */
+export function pauseText(rollout: StagedRollout): string {
+  const by = rollout.pausedBy === undefined ? '' : ` by ${rollout.pausedBy}`;
+  return `paused${by} ${rollout.stage > 0 && hasStagePassed(rollout) ? 'after' : 'in'} ${stageOf(rollout)}`;
 }
 
 function completionText({ excused }: StagedRollout): string {

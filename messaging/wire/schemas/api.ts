@@ -231,7 +231,7 @@ export const apiVerbs = {
   },
   'rollout.start': {
     summary:
-      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` if it shares an entity or a program with an unfinished one that it does not replace, or if eight are unfinished.',
+      'Starts a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` if it shares an entity or a program with an unfinished one that it does not replace, or if eight are unfinished.',
     to: 'leader',
     changes: true,
     since: 8,
@@ -240,7 +240,7 @@ export const apiVerbs = {
   },
   'rollout.advance': {
     summary:
-      'Makes the writes of the next stage of a rollout. For the current stage, it completes the writes and restarts the bake time.',
+      'Continues a rollout with its current stage, whose bake time starts again, or with the next one. Without `drive`, the rollout pauses when that stage has passed.',
     to: 'leader',
     takesLong: true,
     changes: true,
@@ -248,8 +248,24 @@ export const apiVerbs = {
     params: z.object({
       id: z.string(),
       stage: z.int().min(1),
-      /** Asks the leader to drive the rollout from here. */
       drive: driveSchema.optional(),
+      /** Needed to end a pause that has `pausedBy`. */
+      resume: z.boolean().optional(),
+    }),
+    result: stagedRolloutSchema,
+  },
+  'rollout.pause': {
+    summary:
+      'Keeps a rollout from reaching further routers. Its stages so far are still judged. A rollout that is not running is returned unchanged.',
+    to: 'leader',
+    via: 'rollout.advance',
+    takesLong: true,
+    changes: true,
+    since: 16,
+    params: z.object({
+      id: z.string(),
+      /** For a command that was interrupted: any `rollout.advance` ends this pause. */
+      interrupted: z.boolean().optional(),
     }),
     result: stagedRolloutSchema,
   },
@@ -280,7 +296,7 @@ export const apiVerbs = {
     params: z.object({
       /** For one that has ended, also its name. */
       id: z.string().optional(),
-      /** Set by the command that drives the rollout. The bake time runs only while such requests keep arriving. */
+      /** Moves a rollout that this operator has advanced without `drive.detach` before the gate `rollout-pause`. */
       drives: z.boolean().default(false),
       details: z.boolean().default(false),
       /** Also returns the rollout policy. */

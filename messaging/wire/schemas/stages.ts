@@ -46,6 +46,20 @@ export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
 export const storedPlanSchema = z.object({ contents: blockHashSchema });
 export type StoredPlan = z.infer<typeof storedPlanSchema>;
 
+/** How the leader drives a rollout. */
+export const driveSchema = z.object({
+  /** How long the routers of a stage may take to apply the change. */
+  timeoutMs: z.number().min(0),
+  /**
+   * In the record, true unless the rollout was interrupted or stands still. In a request, it counts only until the gate
+   * `rollout-pause` is raised.
+   */
+  detach: z.boolean().optional(),
+  /** The rollout pauses once this stage has passed, unless it is the last. */
+  untilStage: z.int().min(1).optional(),
+});
+export const stageTimeoutDefaultMs = 120_000;
+
 export const rolloutStartSchema = z.object({
   /** Identifies the rollout, and the command of its writes in the history. */
   id: z.uuid(),
@@ -65,6 +79,8 @@ export const rolloutStartSchema = z.object({
    * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set.
    */
   replaces: z.string().optional(),
+  /** The leader then takes the rollout to its end. Without it, the rollout is paused before its first stage. */
+  drive: driveSchema.omit({ detach: true }).optional(),
   plan: rolloutPlanSchema.optional(),
   /** In place of `plan`, if that has more than 480 KiB. */
   storedPlan: storedPlanSchema.optional(),
@@ -72,16 +88,6 @@ export const rolloutStartSchema = z.object({
 export type RolloutStart = Omit<z.output<typeof rolloutStartSchema>, 'plan' | 'storedPlan'> & {
   readonly plan: RolloutPlan;
 };
-
-/** How the leader drives a rollout. */
-export const driveSchema = z.object({
-  /** How long the routers of a stage may take to apply the change. */
-  timeoutMs: z.number().min(0),
-  /** If true, the rollout goes on without a client. Otherwise, it moves only while one polls with `drives`. */
-  detach: z.boolean().optional(),
-  /** The rollout pauses once this stage has passed, unless it is the last. */
-  untilStage: z.int().min(1).optional(),
-});
 
 /** A router that has failed within the tolerance. Only the first 20 have a reason. */
 const excusedSchema = z.object({ router: z.string(), reason: z.string().optional() });
@@ -139,9 +145,11 @@ export const stagedRolloutSchema = z.object({
   /** The state of the routers when each stage passed. */
   results: z.array(z.object({ stage: z.int(), routers: rolloutSchema })).optional(),
   excused: z.array(excusedSchema).optional(),
-  /** Present if the leader drives the rollout. */
+  /** Absent until the rollout is first set in motion. */
   drive: driveSchema.optional(),
-  /** The operators who have advanced the rollout, newest first. */
+  /** The operator who has paused the rollout with `rollout.pause`. */
+  pausedBy: z.string().optional(),
+  /** The operators who have advanced the rollout since it was last interrupted, newest first. */
   drivers: z.array(z.string()).optional(),
   /** One entry for each stage that routers have joined because it had not tested the change. */
   early: z.array(joinedSchema).optional(),
@@ -190,7 +198,7 @@ export const stagedRolloutSchema = z.object({
   /** The operator who ended the rollout, or began to undo it. */
   endedBy: z.string().optional(),
   endedAt: z.number().optional(),
-  /** Present while the stage has gone as far as it can, and waits for the windows of these routers. The leader then drives. */
+  /** Present while the stage has gone as far as it can, and waits for the windows of these routers. */
   waiting: waitingRoutersSchema.optional(),
   /** Set if the change does not wait for windows. From the beginning of an undo on, that is said of the undo. */
   now: z.boolean().optional(),
@@ -216,12 +224,16 @@ export function hasStagePassed({ stage, passed = 0 }: StagedRollout): boolean {
   return passed >= stage;
 }
 
-/** Whether the rollout waits for an operator's approval. */
+/** Whether the rollout waits for `quorate rollout resume`. An interrupted one does not, because its command continues it too. */
 export function isPaused(rollout: StagedRollout): boolean {
-  const { state, stage, stages, drive } = rollout;
-  return (
-    state === 'running' && hasStagePassed(rollout) && stage >= (drive?.untilStage ?? Infinity) && stage < stages.length
-  );
+  const { state, stage, stages, drive, pausedBy } = rollout;
+  const isAtStop = hasStagePassed(rollout) && stage >= (drive?.untilStage ?? Infinity) && stage < stages.length;
+  return state === 'running' && (isAtStop || pausedBy !== undefined);
+}
+
+/** Whether the leader may give the change to further routers, and complete the rollout. */
+export function isMoving(rollout: StagedRollout): boolean {
+  return rollout.state === 'running' && rollout.drive?.detach === true && !isPaused(rollout);
 }
 
 /** Whether the first stage waits for routers to return from the data of a replaced rollout to the stable data. */
@@ -248,7 +260,7 @@ export type StageProgress = z.infer<typeof stageProgressSchema>;
 export const rolloutViewSchema = z.object({
   /** The rollout with the given `id`. Without one: the oldest that is unfinished, or else the last that has ended. */
   rollout: stagedRolloutSchema.nullable(),
-  /** Whether a command or the leader is driving the rollout. If neither is, the rollout stays where it is. */
+  /** False if the rollout has ended, was interrupted, or stands still. */
   driven: z.boolean(),
   /** Null unless the rollout is running, and the writes of its stage are complete. */
   progress: stageProgressSchema.nullable(),
@@ -278,7 +290,7 @@ export const rolloutSummarySchema = z.object({
   stage: z.int(),
   stages: z.int(),
   driven: z.boolean(),
-  /** True if the stage has passed, and the rollout waits for `quorate rollout resume`. */
+  /** True if the rollout is paused or interrupted. `passedAt` is then present if its stage has passed. */
   paused: z.boolean().optional(),
   /** The first of the routers for whose windows the stage waits. */
   waiting: waitingRoutersSchema.optional(),

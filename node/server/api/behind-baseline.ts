@@ -16,6 +16,7 @@ export const verbsBehindBaseline = [
   'model.undo',
   'rollout.start',
   'rollout.advance',
+  'rollout.pause',
   'rollout.end',
   'rollout.set-policy',
   'key.record',

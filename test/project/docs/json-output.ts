@@ -300,7 +300,7 @@ const rolloutStatusSchema = rolloutViewSchema.extend({
 });
 const endedRolloutSchema = z.object({
   rollout: stagedRolloutSchema,
-  /** Position of the last write. Absent from `rollout abort`. */
+  /** Position of the last write. Absent from `rollout abort` and `rollout pause`. */
   position: positionSchema.nullable().optional(),
   /** The state of the routers at the end, if it was observed. */
   routers: rolloutSchema.nullable().optional(),
@@ -476,6 +476,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   apply: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   diff: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   'rollout status': { schema: rolloutStatusSchema, source: 'rolloutStatusSchema', note: watched },
+  'rollout pause': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout resume': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout promote': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout policy': { schema: policyViewSchema, source: 'policyViewSchema' },

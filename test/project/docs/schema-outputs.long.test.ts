@@ -86,6 +86,7 @@ test('the model, rollouts and backups', async (t) => {
     await run(
       'apply -f @fleet.yaml --yes --stages 1,100% --bake 1ms --until-stage 1',
       'rollout status',
+      'rollout pause',
       `rollout ${end} --yes`,
     );
   }

@@ -228,8 +228,6 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     const write = { stage: 2, shared: true, type: 'updated', kind: 'config', id: entity.id, patch } as const;
     const plan = { stages: [['edge-1'], ['edge-2']], writes: [{ ...write, version: entity.version }] };
     await api.request('rollout.start', { id: newRequestId(), title: 'abandoned', plan, input: 'none', bakeMs: 100 });
-    const hasStalled = async () => (await api.request('rollout.get', { details: true })).stalled !== undefined;
-    await eventually(hasStalled, { what: 'a stalled rollout', timeoutMs: 120_000 });
     await scene.run(`apply -f ${configFile(scene, 4)}`);
     return (await api.request('rollout.get', {})).rollout?.replaced !== undefined;
   },
@@ -286,5 +284,12 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
   'change-messages': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);
     return (await lastChange(scene))?.message === 'Öffnet';
+  },
+  'rollout-pause': async ({ api }) => {
+    const id = newRequestId();
+    const write = { stage: 1, type: 'created', kind: 'service', id, patch: { name: id } } as const;
+    const plan = { stages: [[]], writes: [write] };
+    await api.request('rollout.start', { id, title: 'service paused', input: '', bakeMs: 100, plan });
+    return (await api.request('rollout.pause', { id })).pausedBy !== undefined;
   },
 };

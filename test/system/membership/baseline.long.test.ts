@@ -35,6 +35,7 @@ const requests: { readonly [V in (typeof verbsBehindBaseline)[number] | 'rollout
   'model.undo': { change: 'last' },
   'rollout.start': { id, title: 'web', input: '', bakeMs: 0, plan },
   'rollout.advance': { id, stage: 1 },
+  'rollout.pause': { id },
   'rollout.end': { id, as: 'completed' },
   'rollout.get': { drives: true },
   'rollout.set-policy': { policy: null },

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ava from 'ava';
-import { checkUndo, driveDetached, prepareEdit, startPrepared } from '../../../console/change/write/dialogs.js';
+import { checkUndo, prepareEdit, resumeAndFollow, startPrepared } from '../../../console/change/write/dialogs.js';
 import { parseStages } from '../../../messaging/rules/rollout/stage-sizes.js';
 import { temporaryDirectory } from '../../../messaging/testing/temporary-directory.js';
 import { eventually } from '../../../messaging/testing/wait.js';
@@ -55,7 +55,7 @@ test('the console rolls a large undo out', async (t) => {
     sizes: parseStages('1,100%') ?? [],
     bakeMs: 100,
   });
-  await driveDetached(planning, await startPrepared(client, prepared));
+  await resumeAndFollow(planning, await startPrepared(client, prepared));
   t.deepEqual(await stored(), withVersion(liveConfigs, 4));
 });
 

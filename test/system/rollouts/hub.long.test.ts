@@ -49,13 +49,18 @@ async function startHubFleet(t: ExecutionContext) {
   const online = (count: number) =>
     eventually(async () => (await routers()).online === count, { what: `${count} online routers`, ...patience });
 
-  /** Leaves a rollout in its first stage, without a driver. */
+  /** Interrupts a rollout in its first stage, and waits until that has passed or has cut the others off. */
   const abandon = async (port: number): Promise<void> => {
     await quorate(`apply -f ${fleet(port)} --stages @edge-1 --bake 20s --detach`);
-    const view = () => api.request('rollout.get', { details: true });
-    const id = (await view()).rollout?.id ?? '';
-    await api.request('rollout.advance', { id, stage: 1, drive: { timeoutMs: 60_000 } });
-    await eventually(async () => (await view()).stalled !== undefined, { what: 'a stalled rollout', ...patience });
+    const view = () => api.request('rollout.get', {});
+    await api.request('rollout.pause', { id: (await view()).rollout?.id ?? '', interrupted: true });
+    await eventually(
+      () => view().then((now) => now.rollout?.passed === 1 || now.progress?.routers.silent?.count === 2),
+      {
+        what: 'the effect of the first stage',
+        ...patience,
+      },
+    );
   };
   const closeSites = async (): Promise<void> => {
     hub.areSitesClosed = true;

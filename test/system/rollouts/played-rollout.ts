@@ -62,7 +62,7 @@ export class PlayedRollout {
     const { type, plan } = change;
     [this.type, this.plan, this.#change, this.#fleet] = [type, plan, change, fleet];
     this.record = {
-      ...{ ...firstStage, id: type, title: type, bakeMs, drivers: ['ann'], drive: { timeoutMs } },
+      ...{ ...firstStage, id: type, title: type, bakeMs, drivers: ['ann'], drive: { timeoutMs, detach: true } },
       ...{ stage: 0, written: 0, stages: plan.stages.map(({ length }) => length) },
       reservation: { limit: plan.stages[0]?.length ?? 1, canaries: [], stopped: [] },
       ...record,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { connectRouter } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/wire/position.js';
 import { quorateOn } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
+import { type Launch, startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 export const ids = ['edge-1', 'edge-2', 'edge-3'];
@@ -25,9 +25,9 @@ export const fleet = (port: number): string =>
 
 export async function startPolicyFleet(
   controllers: number,
-  { health }: { readonly health?: (port: unknown, router: string) => boolean } = {},
+  { health, launch }: { readonly health?: (port: unknown, router: string) => boolean; readonly launch?: Launch } = {},
 ) {
-  const cluster = await startCluster({ controllers });
+  const cluster = await startCluster({ controllers, ...(launch && { launch }) });
   const { api } = cluster;
   const quorate = quorateOn(cluster, { timeoutMs: 90_000 });
   const override = `--i-understand ${cluster.name}`;

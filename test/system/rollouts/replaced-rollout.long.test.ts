@@ -28,6 +28,10 @@ test.serial('the routers of a stalled rollout get the corrected data first, and 
   const error = await haltAfter(80);
   t.like(error, { code: 'rollout-failed', details: { rollout: { stage: 2, failedOn: ['edge-2'] }, restored: null } });
 
+  const promotion = { id: error.details.rollout.id, as: 'completed', unlessFailing: true } as const;
+  await t.throwsAsync(api.request('rollout.end', promotion), { code: 'check-failed', message: /edge-2/ });
+  t.regex((await quorate('rollout promote --yes')).stderr, /edge-2.*nothing was changed.*\n.*--i-understand/);
+
   const partial = fileOf('{kind: router, id: edge-1, name: edge-1, spec: {configs: []}}');
   t.regex((await quorate(`apply -f ${partial} --stages 1`)).stderr, /rollout-running/);
   t.regex((await quorate('model update config web --set data.port=82')).stderr, /rollout-running/);

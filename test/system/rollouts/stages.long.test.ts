@@ -66,8 +66,8 @@ async function allReport(): Promise<void> {
   );
 }
 
-/** Starts a rollout in a process of its own, and kills that process while the first stage bakes. */
-async function killedRollout(t: ExecutionContext, folder: string, bake = '1h'): Promise<string[]> {
+/** Starts a rollout in a process of its own, and interrupts that process while the first stage bakes. */
+async function interruptedRollout(t: ExecutionContext, folder: string, bake = '1h'): Promise<string[]> {
   await allReport();
   const args = ['apply', '-f', folder, '--stages', '1,50%', '--bake', bake];
   const command = await startQuorate([...args, ...connection]);
@@ -78,7 +78,7 @@ async function killedRollout(t: ExecutionContext, folder: string, bake = '1h'): 
       what: 'the first stage to bake',
     },
   );
-  await command.kill('SIGKILL');
+  await command.kill('SIGINT');
   return args;
 }
 
@@ -156,24 +156,23 @@ test.serial('a good config passes every stage with one write each, and one undo 
 });
 
 test.serial(
-  'a killed rollout stands still through restarts, refuses conflicts, and the same command continues it',
+  'an interrupted rollout stays paused through restarts, refuses conflicts, and the same command continues it',
   async (t) => {
-    const args = await killedRollout(t, files(82), '3s');
-    await Promise.all([startRouter('edge-1'), startRouter('edge-4')]);
+    const args = await interruptedRollout(t, files(82), '3s');
+    await startRouter('edge-4');
     await cluster.transfer();
     await allReport();
     t.deepEqual([having(82), running(82)], [['edge-1'], ['edge-1']]);
     t.is(routers.get('old')?.config('web.v1')?.['port'], 80);
     await eventually(
-      async () => /rollout of config web .* stands still at stage 1 of 3/.test((await quorate('status')).stdout),
+      async () => /rollout of config web .* is paused \w+ stage 1 of 3/.test((await quorate('status')).stdout),
       {
         what: 'the status to show the rollout',
       },
     );
     for (const conflicting of [
       ['model', 'update', 'config', 'web', '--set', 'data.port=99'],
-      ['apply', '-f', files(99)],
-      ['apply', '-f', files(99), '--stages', '1'],
+      ['model', 'update', 'config', 'web', '--set', 'data.port=99', '--stages', '1'],
     ])
       t.regex((await quorate(...conflicting)).stderr, /\(rollout-running\)/, conflicting.join(' '));
     t.notRegex((await quorate('export')).stdout, /"next"/);
@@ -187,13 +186,13 @@ test.serial(
 const policy = "kind: policy\nname: all\nspec: {type: Dial, routerRoles: ['#all']}";
 
 test.serial('another operator aborts a rollout, or completes it without the files', async (t) => {
-  await killedRollout(t, files(83, policy));
+  await interruptedRollout(t, files(83, policy));
   const aborted = await quorate('rollout', 'abort');
   t.regex(aborted.stdout, /^✔ The rollout of config web and 1 other change was undone.*4 routers never had the change/);
   t.deepEqual([having(83), running(82)], [['edge-1'], ids]);
   t.regex((await quorate('rollout', 'abort')).stderr, /there is no unfinished rollout/);
 
-  await killedRollout(t, files(84, policy));
+  await interruptedRollout(t, files(84, policy));
   t.is((await api.request('model.list', { kind: 'policy' })).entities.length, 0, 'a policy waits for the last stage');
   await startRouter('edge-4');
   await allReport();
@@ -219,29 +218,24 @@ test.serial(
   },
 );
 
-test.serial('a change with which the first stage went offline is not completed by mistake', async (t) => {
-  await killedRollout(t, files(20, policy));
+const undone = () =>
+  eventually(async () => view().then(({ rollout }) => rollout?.state === 'undone' && rollout), { what: 'the undo' });
+
+test.serial('an interrupted rollout is undone if its first stage goes offline', async (t) => {
+  await interruptedRollout(t, files(20, policy));
   await routers.get('edge-1')?.close();
-  await eventually(async () => (await view()).progress?.state === 'failed', { what: 'the router to be lost' });
-  const { code, stderr } = await quorate('rollout', 'promote', '--yes');
-  t.regex(stderr, /edge-1.*offline.*nothing was changed/);
-  t.deepEqual([code, having(20), (await quorate('rollout', 'abort')).code], [1, ['edge-1'], 0]);
+  t.deepEqual([(await undone()).reason, having(20)], ['edge-1: went offline', ['edge-1']]);
   await startRouter('edge-1');
 });
 
-test.serial('a change that the first stage rejects is not completed by mistake', async (t) => {
-  await killedRollout(t, files(19, policy));
-  failingPorts.add(19);
-  await eventually(async () => (await view()).progress?.state === 'failed', { what: 'the router to go back' });
-  const promotion = { id: (await view()).rollout?.id ?? '', as: 'completed', unlessFailing: true } as const;
-  await t.throwsAsync(api.request('rollout.end', promotion), { code: 'check-failed', message: /edge-1 went back/ });
-  await t.throwsAsync(api.request('rollout.advance', { id: promotion.id, stage: 3 }), {
-    message: /not the next stage/,
-  });
+test.serial('an interrupted rollout skips no stage, and is undone if its first stage goes back', async (t) => {
+  await interruptedRollout(t, files(19, policy));
+  const id = (await view()).rollout?.id ?? '';
+  await t.throwsAsync(api.request('rollout.advance', { id, stage: 3 }), { message: /not the next stage/ });
   await t.throwsAsync(api.request('rollout.end', { id: 'other', as: 'completed' }), { message: /no rollout other/ });
-  const { code, stderr } = await quorate('rollout', 'promote', '--yes');
-  t.regex(stderr, /edge-1 went back.*nothing was changed.*\n.*--i-understand/);
-  t.deepEqual([code, having(19), (await quorate('rollout', 'abort')).code], [1, ['edge-1'], 0]);
+  failingPorts.add(19);
+  t.regex((await undone()).reason ?? '', /edge-1 went back/);
+  t.deepEqual(having(19), ['edge-1']);
 });
 
 test.serial('a router that stops during the bake time fails the rollout', async (t) => {
@@ -260,7 +254,7 @@ test.serial('a router that stops during the bake time fails the rollout', async 
 test.serial('a restore ends the rollout, even if the snapshot was taken during it', async (t) => {
   const stable = await stored();
   const port = applied.get('edge-4')?.at(-1);
-  await killedRollout(t, files(86));
+  await interruptedRollout(t, files(86));
   const { path } = await api.request('snapshot.create', {}, { node: 'leader' });
   const resumed = quorate('rollout', 'resume');
   const restored = await quorate('restore', path, '--yes', '--i-understand', cluster.name);

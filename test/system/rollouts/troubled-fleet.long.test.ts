@@ -1,6 +1,5 @@
 /** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
 import test from 'ava';
-import { createApiClient } from '../../../messaging/clients/api/client.js';
 import { dataReader } from '../../../messaging/rules/rollout/targets.js';
 import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
@@ -54,14 +53,11 @@ test.serial('first configs need stages, and a router that joins a changed config
   await quorate('rollout policy clear');
 });
 
-test.serial("only a driver's poll advances a rollout", async (t) => {
+test.serial('a program starts a rollout, and the leader takes it to its pause', async (t) => {
   await quorate(`apply -f ${fleet(80)} --applyset fleet --wait`);
   await start('edge-1', { bakeMs: 0 });
-  const reader = createApiClient({ connection: cluster.connection, cluster: cluster.name, from: 'reader' });
-  const poll = (client = api, drives = true) => client.request('rollout.get', { drives });
-  await eventually(async () => (await poll(reader)).progress?.state === 'passed', { what: 'a stage that could pass' });
-  t.is((await poll(api, false)).rollout?.passed, undefined);
-  t.is((await poll()).rollout?.passed, 1);
+  const paused = () => api.request('rollout.get', {}).then(({ rollout }) => rollout?.passed === 1 && rollout);
+  t.like(await eventually(paused, { what: 'a stage that has passed' }), { stage: 1, state: 'running' });
   await quorate('rollout abort --yes');
 });
 

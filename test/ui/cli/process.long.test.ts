@@ -40,7 +40,7 @@ test.serial('--help works for every command, and `help` shows the same', async (
 
 test.serial('--version prints the version, and `version --json` includes the protocol range', async (t) => {
   t.regex((await runHere('--version')).stdout, /^quorate \d+\.\d+\.\d+\n$/);
-  t.like(JSON.parse((await runHere('version', '--json')).stdout), { protocol: { min: 1, max: 15 } });
+  t.like(JSON.parse((await runHere('version', '--json')).stdout), { protocol: { min: 1, max: 16 } });
 });
 
 test.serial(

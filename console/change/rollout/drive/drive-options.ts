@@ -14,11 +14,10 @@ export type DriveEvent =
   | { readonly type: 'failed'; readonly reason: string };
 
 export interface DriveSettings extends Readonly<Partial<NonNullable<StagedRollout['drive']>>> {
-  /**
-   * Set if another command has started the rollout. This command then keeps the rollout's pause, and only follows it while it
-   * has a driver.
-   */
+  /** Set if other files have started the rollout. This command then keeps its `untilStage`, and never pauses it. */
   readonly isGuest?: boolean | undefined;
+  /** Set to end an operator's pause too. */
+  readonly resume?: boolean | undefined;
   /** Set if the change does not wait for windows. The session sends this flag with each request. */
   readonly now?: boolean | undefined;
 }

@@ -1,9 +1,10 @@
-/** Asks the leader to drive a rollout, and follows it. */
+/** Sets a rollout in motion unless it is moving, and follows it. The leader takes all steps. */
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { isRefusedWrite, refuseHalted } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import {
   earlyRouters,
+  isMoving,
   isPaused,
   isReturning,
   isUnfinished,
@@ -14,10 +15,8 @@ import { pollReports } from './poll-reports.js';
 
 export type { DriveEvent, DriveSettings } from './drive-options.js';
 
-export const stageTimeoutDefaultMs = 120_000;
-
 /**
- * Returns the rollout once it has ended, is paused at `untilStage`, is detached, or waits for a window.
+ * Returns the rollout once it has ended, is paused, or waits for a window; with `detach`, once it moves.
  * @throws QuorateError `rollout-failed` if a restore has ended it. After any other error, the rollout is unfinished.
  */
 export async function driveRollout(
@@ -26,96 +25,73 @@ export async function driveRollout(
   asked: DriveOptions,
 ): Promise<StagedRollout> {
   const untilStage = asked.isGuest ? (found.drive?.untilStage ?? asked.untilStage) : asked.untilStage;
-  const options = { ...asked, untilStage, isGuest: false };
+  const options = { ...asked, untilStage };
+  const isAsAsked = isMoving(found) && untilStage === found.drive?.untilStage && (found.now || !asked.now);
   try {
-    const hurries = asked.now === true && found.now !== true;
-    if (isHandedOver(found) && !hurries && untilStage === found.drive?.untilStage) return found;
-    const isFollowed = asked.isGuest && !hurries && !asked.detach && found.halted === undefined;
-    const given = isFollowed ? await followLeader(client, found, { ...options, isGuest: true }) : found;
-    if (isFollowed && (isPaused(given) || isHandedOver(given))) return given;
-    const rollout = given.state === 'running' ? await advanceOrUndo(client, given, options) : given;
-    if (rollout.state === 'running') return options.detach ? rollout : await followLeader(client, rollout, options);
-    return isUnfinished(rollout) ? await undo(client, rollout, options) : rollout;
+    // The answer to `rollout.advance` shows whether the first stage could be written.
+    const isLeftAlone = found.state !== 'running' || (isAsAsked && found.stage > 0);
+    const rollout = isLeftAlone ? found : await advanceOrUndo(client, found, options);
+    const isOver = !isUnfinished(rollout) || (options.detach && rollout.state === 'running');
+    return isOver ? rollout : await followLeader(client, rollout, options);
   } catch (error) {
     throw toQuorateError(error).code === 'not-found' ? endedElsewhereError() : error;
   }
 }
 
-/** Whether the leader drives the rollout alone, because the rollout cannot continue before a window opens. */
-export const isHandedOver = ({ state, drive, waiting, heldBy }: StagedRollout): boolean =>
-  state === 'running' && drive?.detach === true && (waiting ?? heldBy) !== undefined;
-
 async function advanceOrUndo(client: ApiClient, rollout: StagedRollout, options: DriveOptions): Promise<StagedRollout> {
-  const { signal, timeoutMs, detach, untilStage, now, onEvent } = options;
+  const { signal, timeoutMs, untilStage, resume, now, onEvent } = options;
   const stage = Math.max(1, rollout.stage);
   signal.throwIfAborted();
   try {
-    const params = { id: rollout.id, stage, drive: { timeoutMs, detach, untilStage } };
+    const params = { id: rollout.id, stage, drive: { timeoutMs, detach: true, untilStage }, resume };
     return await client.request('rollout.advance', params, { signal, now, timeoutMs: requestTimeoutMs });
   } catch (error) {
     if (!isRefusedWrite(error)) throw error;
     const reason = `a write of stage ${stage} was refused: ${toQuorateError(error).message}`;
     onEvent?.({ type: 'failed', reason });
-    return undo(client, rollout, options, reason.slice(0, 2_000));
+    const params = { id: rollout.id, as: 'undone', reason: reason.slice(0, 2_000) } as const;
+    return client.request('rollout.end', params, { signal, timeoutMs: requestTimeoutMs });
   }
 }
 
-function undo(
-  client: ApiClient,
-  { id }: StagedRollout,
-  { signal }: DriveOptions,
-  reason?: string,
-): Promise<StagedRollout> {
-  return client.request('rollout.end', { id, as: 'undone', reason }, { signal, timeoutMs: requestTimeoutMs });
-}
-
-/** Polls until the rollout has ended or is paused at `untilStage`. A rollout that is not detached advances only while it is polled. */
+/** Polls until the rollout has ended, is paused, or waits for a window. */
 export async function followLeader(
   client: ApiClient,
   begun: StagedRollout,
   options: DriveOptions,
 ): Promise<StagedRollout> {
-  const { signal, onEvent, detach, isGuest, untilStage = Infinity } = options;
-  let isDriven = true;
-  const isOver = (now: StagedRollout): boolean =>
-    !isUnfinished(now) || isHandedOver(now) || (isPaused(now) && now.stage >= untilStage);
-  let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
+  const { signal, onEvent } = options;
+  let isOver = begun.waiting !== undefined;
+  let known = isOver ? begun : { ...begun, passed: begun.stage - 1 };
   if (isReturning(begun)) onEvent?.({ type: 'return', routers: begun.returning });
   // The leader may still be finding out which routers of the first stage are alive.
-  else onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
-  while (!isOver(known) && (isDriven || !isGuest)) {
+  else if (!isOver) onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
+  while (!isOver) {
     // The polling interval is reset after each step, and when the bake time is over.
     let wasBaking = false;
     known = await pollReports<StagedRollout>(
       async () => {
         const { rollout, progress, driven } = await client.request(
           'rollout.get',
-          { id: begun.id, drives: !detach && !isGuest },
+          { id: begun.id },
           { signal, timeoutMs: requestTimeoutMs },
         );
         signal.throwIfAborted();
         if (rollout?.id !== begun.id) throw endedElsewhereError();
         refuseHalted(rollout);
-        isDriven = driven;
-        if (isGuest && !driven && isUnfinished(rollout)) return { result: rollout };
+        isOver = !driven || isPaused(rollout) || rollout.waiting !== undefined;
         const events = eventsBetween(known, rollout);
         for (const event of events) onEvent?.(event);
-        if (events.length > 0 || isOver(rollout) || (wasBaking && !progress?.bakeLeftMs)) return { result: rollout };
+        if (events.length > 0 || isOver || (wasBaking && !progress?.bakeLeftMs)) return { result: rollout };
         if (rollout.heldBy !== undefined) onEvent?.({ type: 'held', by: rollout.heldBy });
         else if (progress !== null) onEvent?.({ type: 'progress', rollout, progress });
         wasBaking = progress?.state === 'baking' && progress.bakeLeftMs > 0;
         return wasBaking ? { dueInMs: progress?.bakeLeftMs ?? 0, isIdle: true } : { dueInMs: Infinity };
       },
-      { pauseMinMs: pauseMinMsFor(begun), ...options },
+      { pauseMinMs: 50, ...options },
     );
   }
   return known;
-}
-
-/** The leader judges every router of the rollout for each poll, so a large rollout is polled less often. */
-export function pauseMinMsFor({ stages }: Pick<StagedRollout, 'stages'>): number {
-  const routers = stages.reduce((sum, count) => sum + count, 0);
-  return Math.min(2_000, Math.max(100, routers / 3));
 }
 
 /** The leader may take several steps between two polls. */

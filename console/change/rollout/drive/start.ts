@@ -5,7 +5,11 @@ import { buildPlan, outlineOf } from '../../../../messaging/contents/stored-plan
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { newRequestId, rolloutIdFor } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParams } from '../../../../messaging/wire/schemas/api.js';
-import { inlinePlanBytesMax, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import {
+  inlinePlanBytesMax,
+  type StagedRollout,
+  stageTimeoutDefaultMs,
+} from '../../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { addBlock } from '../../../contents/known.js';
 import { upload } from '../../../contents/upload.js';
@@ -13,19 +17,22 @@ import { plural } from '../../../presentation/format.js';
 import type { Step } from '../../reconcile/step.js';
 import { changesWindowOnly } from '../plan/in-the-way.js';
 import type { StagePlan } from '../plan/stage-plan.js';
+import type { DriveSettings } from './drive-options.js';
 
 interface PlannedRollout
-  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'> {
+  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'>,
+    Pick<DriveSettings, 'timeoutMs' | 'untilStage'> {
   readonly steps: readonly Step[];
   readonly planned: StagePlan;
 }
 
-export async function startRollout(
+/** Uploads what the rollout needs, and returns the function that starts it. The leader then takes the rollout to its end. */
+export async function prepareRollout(
   client: ApiClient,
   planned: PlannedRollout,
   requestId?: string,
-): Promise<StagedRollout> {
-  const { input, bakeMs, tolerate, retry, replaces, undoes } = planned;
+): Promise<() => Promise<StagedRollout>> {
+  const { input, bakeMs, tolerate, retry, replaces, undoes, timeoutMs = stageTimeoutDefaultMs, untilStage } = planned;
   const { steps, plan } = await writeWindowsFirst(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
@@ -36,8 +43,9 @@ export async function startRollout(
   const pieces = jsonBytes(plan) > inlinePlanBytesMax ? buildPlan(plan, addBlock) : undefined;
   await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
   const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
-  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes };
-  return client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
+  const drive = { timeoutMs, untilStage };
+  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes, drive };
+  return () => client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
 }
 
 /**

@@ -1,6 +1,7 @@
-/** Shows, completes or undoes a rollout that another command has started. */
+/** Shows, pauses, completes or undoes a rollout that another command has started. */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import {
   excusedText,
   failureText,
@@ -8,10 +9,10 @@ import {
   refuseHalted,
 } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import { waitingText } from '../../../../messaging/rules/rollout/windows.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import {
-  isPaused,
   isReturning,
   isUnfinished,
   type RolloutView,
@@ -25,6 +26,7 @@ import {
   causeText,
   heldText,
   indirectHarmWarnings,
+  isShownAsPaused,
   pausedText,
   progressText,
   returnText,
@@ -40,7 +42,8 @@ import { type CommandContext, type ExitCode, inTarget } from '../../../terminal/
 import { watch } from '../../../terminal/watch.js';
 import { endedElsewhereError, requestTimeoutMs } from '../drive/drive-options.js';
 import { chosenRollout, type UnfinishedRollout } from '../drive/unfinished.js';
-import { followUndo, judgeRollout, printCompleted, rolloutCommand } from './follow.js';
+import { followUndo, judgeRollout, printCompleted } from './follow.js';
+import { rolloutCommand } from './rollout-command.js';
 import { prepareWait, undoAdvice, waitForRouters } from './wait.js';
 
 export async function confirmAndPromote(
@@ -77,6 +80,31 @@ export async function confirmAndPromote(
   const excused = rollout.excused?.map(({ router }) => router);
   const judged = await waitForRouters(context, client, waiting, { position: rollout.position, lostAfter, excused });
   printCompleted(context, { rollout, routers: judged?.routers, isConfirmed: judged?.isConfirmed === true });
+}
+
+export async function pauseRollout(
+  context: CommandContext,
+  client: ApiClient,
+  name: string | undefined,
+): Promise<void> {
+  const { out } = context;
+  const { rollout: found } = await unfinished(client, name);
+  const rollout = await out.during('Pausing', client.request('rollout.pause', { id: found.id }));
+  if (rollout.state !== 'running')
+    throw new QuorateError(
+      'not-cancellable',
+      `the rollout cannot be paused, because it is ${rollout.state === 'undoing' ? 'being undone' : rollout.state}`,
+      `See \`${rolloutCommand(context, 'status', found)}\`.`,
+    );
+  if (rollout.waiting)
+    out.warn(
+      clean(`these routers already have the change, and apply it in their windows: ${waitingText(rollout.waiting)}`),
+    );
+  out.result(
+    { rollout },
+    () =>
+      `${out.style('good', '✔')} The rollout of ${clean(rollout.title)} is ${pauseText(rollout)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume', found)}`,
+  );
 }
 
 export async function abortAndFollow(
@@ -128,7 +156,7 @@ export async function watchRollout(
       : chosenRollout(client, name));
     if (followed !== undefined && view.rollout?.id !== followed.id) throw endedElsewhereError();
     followed = view.rollout ?? undefined;
-    const isWaiting = followed !== undefined && isPaused(followed) && view.progress?.state !== 'failed';
+    const isWaiting = isShownAsPaused(view) && view.progress?.state !== 'failed';
     return {
       json: view,
       lines: statusLines(context, view),
@@ -178,8 +206,9 @@ export function statusLines(context: CommandContext, view: RolloutView): readonl
   return [head, ...name, ...message, ...rest];
 }
 
-function rolloutLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {
+function rolloutLines(context: CommandContext, view: RolloutView): readonly string[] {
   const { out } = context;
+  const { rollout, driven, progress, details } = view;
   if (rollout === null) return ['There is no staged rollout.'];
   const { state, stage, stages, kept = [] } = rollout;
   const at = stageText(stage, stages.length);
@@ -200,25 +229,26 @@ function rolloutLines(context: CommandContext, { rollout, driven, progress, deta
       index + 1 < stage || index + 1 === rollout.passed ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
     return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length) || 'no further routers'}`;
   });
-  const moving = isPaused(rollout)
-    ? `paused after ${at}${pausedText(rollout, Date.now())}`
-    : `${rollout.waiting ? 'waiting for a window' : 'running'}, ${at}`;
-  const how = state === 'undoing' ? 'being undone' : driven ? moving : `standing still at ${at}`;
+  const paused = isShownAsPaused(view);
+  const moving = `${rollout.waiting ? 'waiting for a window' : 'running'}, ${at}`;
+  const stopped = paused ? `${pauseText(rollout)}${pausedText(rollout, Date.now())}` : `standing still at ${at}`;
+  const how = state === 'undoing' ? 'being undone' : paused || !driven ? stopped : moving;
   const failure = rollout.halted ?? (progress?.state === 'failed' ? failureText(progress) : undefined);
-  const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
   return [
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
     ...(isReturning(rollout) ? [`  ${returnText(rollout.returning)}`] : []),
-    ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
+    ...(progress === null
+      ? []
+      : [`  ${clean(progressText(progress, rollout.halted === undefined && rollout.drive !== undefined))}`]),
     ...(rollout.heldBy === undefined ? [] : [`  ${clean(heldText(rollout.heldBy))}`]),
     ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
-    ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume', rollout)}`] : []),
-    ...(driven
+    ...(paused ? [`Continue it: ${rolloutCommand(context, 'resume', rollout)}`] : []),
+    ...(rollout.halted === undefined
       ? []
       : [
-          'No command is driving it. Run one of these:',
-          ...verbs.map((verb) => `  ${rolloutCommand(context, verb, rollout)}`),
+          'Run one of these:',
+          ...['resume', 'promote', 'abort'].map((verb) => `  ${rolloutCommand(context, verb, rollout)}`),
         ]),
   ];
 }

@@ -1,12 +1,20 @@
-/** Drives a staged rollout from the command line, and prints its progress and its outcome. */
+/** Follows a staged rollout from the command line, and prints its progress and its outcome. */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rules/rollout/reports.js';
 import { waitingText } from '../../../../messaging/rules/rollout/windows.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
-import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import {
+  earlyRouters,
+  isMoving,
+  isPaused,
+  isUnfinished,
+  type StagedRollout,
+  stageTimeoutDefaultMs,
+} from '../../../../messaging/wire/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import {
   causeText,
@@ -19,19 +27,16 @@ import {
   undoneText,
 } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
-import { type CommandContext, followUp, inTarget } from '../../../terminal/context.js';
+import { type CommandContext, inTarget } from '../../../terminal/context.js';
+import { delayingExit } from '../../../terminal/exit-delay.js';
 import { StatusLine } from '../../../terminal/progress.js';
-import {
-  type DriveEvent,
-  type DriveSettings,
-  driveRollout,
-  isHandedOver,
-  stageTimeoutDefaultMs,
-} from '../drive/drive.js';
+import { type DriveEvent, type DriveSettings, driveRollout } from '../drive/drive.js';
 import { followWrite } from '../drive/follow-write.js';
 import type { UnfinishedRollout } from '../drive/unfinished.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
-import { type Awaited, reportOnInterrupt, undoAdvice, waitForRouters } from './wait.js';
+import { movingRemedy, pausedIfInterrupted } from './interrupt.js';
+import { rolloutCommand } from './rollout-command.js';
+import { type Awaited, undoAdvice, waitForRouters } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -49,25 +54,16 @@ export interface JudgedRollout extends CompletedRollout {
 /** How long to wait for the routers to confirm the state after an undo. */
 const restoredMaxMs = 20_000;
 
-/** Returns a command of the group `rollout` that reaches the same cluster. */
-export function rolloutCommand(
-  context: Pick<CommandContext, 'out' | 'target'>,
-  verb: string,
-  { name }: Pick<StagedRollout, 'name'> = {},
-): string {
-  return followUp(context, `rollout ${verb}`, name);
-}
-
 /**
- * Drives the rollout until it is complete, paused or detached.
+ * Follows the rollout until it is complete, has reached `untilStage`, or is left to the leader.
  * @param stages the routers of each stage
- * @throws QuorateError `rollout-failed` if it was undone
+ * @throws QuorateError `rollout-failed` if it was undone; `rollout-running` if somebody else has paused it
  */
 export async function followRollout(
   context: Context,
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
-  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage, isGuest, now }: DriveSettings,
+  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage, isGuest, resume, now }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
   const line = new StatusLine(out);
@@ -76,7 +72,9 @@ export async function followRollout(
     if (!out.json) out.print(text);
   };
   let [routers, hasFailed]: [ReportSummary | undefined, boolean] = [undefined, false];
+  let isFollowing = false;
   const onEvent = (event: DriveEvent): void => {
+    isFollowing = true;
     if (event.type === 'failed') {
       hasFailed = true;
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
@@ -102,17 +100,26 @@ export async function followRollout(
       print(`  ${mark} ${clean(outcomeText(event.progress.routers))}`);
     } else line.showText(progressText(event.progress));
   };
-  const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume', rollout)}\`, or undo it with \`${rolloutCommand(context, 'abort', rollout)}\`.`;
-  const ended = await reportOnInterrupt(context, 'the rollout stays where it is', remedy, () =>
-    driveRollout(client, rollout, { timeoutMs, detach, untilStage, isGuest, now, signal, onEvent }),
-  )
-    .catch((error: unknown) => {
-      const { code, message } = toQuorateError(error);
-      if (signal.aborted || code === 'rollout-failed') throw error;
-      throw QuorateError.fromWire({ code, message: `the rollout stays where it is: ${message}`, remedy });
-    })
-    .finally(() => line.end());
-  if (ended.state === 'running') return { rollout: ended, routers };
+  const ended = await delayingExit(
+    driveRollout(client, rollout, { timeoutMs, detach, untilStage, isGuest, resume, now, signal, onEvent })
+      .finally(() => line.end())
+      .catch(async (error: unknown) => {
+        await pausedIfInterrupted(context, client, rollout, isGuest);
+        const { code, message } = toQuorateError(error);
+        if (code === 'rollout-failed' || !(isMoving(rollout) || isFollowing)) throw error;
+        const remedy = movingRemedy(context, rollout);
+        throw QuorateError.fromWire({ code, message: `the leader goes on without this command: ${message}`, remedy });
+      }),
+  );
+  if (ended.state === 'running') {
+    const isAsked = isGuest || ended.stage >= (untilStage ?? Infinity);
+    const hasReachedStop = isPaused(ended) && ended.pausedBy === undefined && isAsked;
+    if (isMoving(ended) || hasReachedStop) return { rollout: ended, routers };
+    throw new QuorateError('rollout-running', `the rollout of ${ended.title} is ${pauseText(ended)}`, {
+      remedy: `Continue it with \`${rolloutCommand(context, 'resume', ended)}\`, or undo it with \`${rolloutCommand(context, 'abort', ended)}\`.`,
+      details: { rollout: ended },
+    });
+  }
   if (ended.state === 'completed') {
     if (hasFailed)
       throw new QuorateError(
@@ -226,7 +233,7 @@ export function printCompleted(
     if (rollout.heldBy) out.print(`  ${clean(heldText(rollout.heldBy))}`);
     return out.print(
       isPaused(rollout)
-        ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume', rollout)}`
+        ? `${out.style('good', '✔')} ${what} is ${pauseText(rollout)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume', rollout)}`
         : `  ${what} continues on the leader${inTarget(context)}\n  Follow it: ${rolloutCommand(context, 'status --watch', rollout)}`,
     );
   }
@@ -240,13 +247,13 @@ export function printCompleted(
 export function continueRollout(
   context: Context,
   client: ApiClient,
-  { rollout, details, driven }: Pick<UnfinishedRollout, 'rollout' | 'details' | 'driven'>,
+  { rollout, details }: Pick<UnfinishedRollout, 'rollout' | 'details'>,
   settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
-  if (!isPaused(rollout) && !(isHandedOver(rollout) && !settings.now))
+  if (!isPaused(rollout) && (!rollout.waiting || settings.now))
     context.out.note(
-      `${settings.isGuest && driven ? 'Following' : 'Continuing'} the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`,
+      `${isMoving(rollout) ? 'Following' : 'Continuing'} the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`,
     );
   return followRollout(context, client, { rollout, stages: details.stages }, settings);
 }

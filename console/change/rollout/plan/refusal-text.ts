@@ -1,5 +1,6 @@
 /** Text that the refusals of the planner and of the rollout policy share. Pure. */
 
+import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
@@ -65,16 +66,12 @@ export function stopRemedy(
  * @param untilStage the stage after which this command would pause
  */
 export function pausedRefusal(rollout: StagedRollout, untilStage = Infinity): QuorateError | null {
-  const { title, name, stage, stages } = rollout;
+  const { title, name, stage, pausedBy } = rollout;
   const command = (verb: string) => `\`quorate rollout ${verb}${name === undefined ? '' : ` ${shellOperands(name)}`}\``;
-  if (!isPaused(rollout) || stage >= untilStage) return null;
-  return new QuorateError(
-    'rollout-running',
-    `the rollout of ${title} is paused after stage ${stage} of ${stages.length}`,
-    {
-      remedy: `Nothing was changed. Continue it with ${command('resume')}, or undo it with ${command('abort')}.`,
-    },
-  );
+  if (!isPaused(rollout) || (pausedBy === undefined && stage >= untilStage)) return null;
+  return new QuorateError('rollout-running', `the rollout of ${title} is ${pauseText(rollout)}`, {
+    remedy: `Nothing was changed. Continue it with ${command('resume')}, or undo it with ${command('abort')}.`,
+  });
 }
 
 /** Adds `--stages none` to the remedy of a refusal that only the default stages cause. */

@@ -7,7 +7,7 @@ import { nextOfConfig, withoutStagedData } from '../../../../messaging/wire/kind
 import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
-import { isPaused } from '../../../../messaging/wire/schemas/stages.js';
+import { isMoving } from '../../../../messaging/wire/schemas/stages.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { indirectHarmWarnings } from '../../../presentation/stages.js';
 import type { Step } from '../../reconcile/step.js';
@@ -113,13 +113,7 @@ export function replacementWarnings(
   { rollout, progress, details }: UnfinishedRollout,
   planned: StagePlan | undefined,
 ): readonly string[] {
-  const cause = rollout.halted
-    ? 'stands still'
-    : isPaused(rollout)
-      ? 'is paused'
-      : rollout.waiting
-        ? 'waits for a window'
-        : 'has had no driver for a minute';
+  const cause = rollout.halted ? 'stands still' : isMoving(rollout) ? 'waits for a window' : 'is paused';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';

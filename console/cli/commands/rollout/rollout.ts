@@ -1,8 +1,9 @@
-/** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
+/** `quorate rollout`: shows a staged rollout, and pauses, continues, completes or undoes it from any machine. */
 
 import {
   abortAndFollow,
   confirmAndPromote,
+  pauseRollout,
   showRollouts,
   unfinished,
   watchRollout,
@@ -15,7 +16,7 @@ import { always, argument, defineGroup, defineSessionCommand } from '../../frame
 
 const group = defineGroup({
   path: ['rollout'],
-  summary: 'Show, continue, complete or undo a staged rollout',
+  summary: 'Show, pause, continue, complete or undo a staged rollout',
   description: 'A rollout is started by `quorate apply`, or by an edit of a config.',
   examples: { 'Start a rollout': 'quorate apply -f fleet/' },
 });
@@ -40,12 +41,24 @@ const statusCommand = defineSessionCommand({
   run: (context, { watch, name }, { client }) => (watch ? watchRollout : showRollouts)(context, client, name),
 });
 
+const pauseCommand = defineSessionCommand({
+  path: ['rollout', 'pause'],
+  args,
+  summary: 'Keep a rollout from reaching further routers',
+  description:
+    'The rollout is still undone if a router with the change fails. Only `quorate rollout resume`, or `quorate apply` with other values, ends the pause.',
+  changes: always,
+  settings: { ...clientSettings, yes: yesSetting },
+  examples: { 'Pause the rollout in its current stage': 'quorate rollout pause' },
+  run: (context, { name }, { client }) => pauseRollout(context, client, name),
+});
+
 const resumeCommand = defineSessionCommand({
   path: ['rollout', 'resume'],
   args,
-  summary: 'Continue a rollout that is paused, or whose command has ended',
+  summary: 'Continue a rollout that is paused, or stands still',
   description:
-    'The plan is in the model, so the files are not needed. The bake time of the current stage starts again, unless that stage has passed.',
+    'The plan is in the model, so the files are not needed. After a pause, the bake time of the current stage starts again, unless that stage has passed.',
   changes: always,
   settings: {
     waitTimeoutMs: waitSettings.waitTimeoutMs,
@@ -59,6 +72,7 @@ const resumeCommand = defineSessionCommand({
     const ended = await continueRollout(context, client, await unfinished(client, given.name), {
       ...given,
       timeoutMs: given.waitTimeoutMs,
+      resume: true,
     });
     printCompleted(context, await judgeRollout(context, client, ended));
   },
@@ -93,4 +107,4 @@ const abortCommand = defineSessionCommand({
   run: (context, { name }, { client }) => abortAndFollow(context, client, name),
 });
 
-export const rolloutCommands = [group, statusCommand, resumeCommand, promoteCommand, abortCommand];
+export const rolloutCommands = [group, statusCommand, pauseCommand, resumeCommand, promoteCommand, abortCommand];

@@ -8,7 +8,7 @@ import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
 import {
   type EndedRollout,
-  isPaused,
+  hasStagePassed,
   isReturning,
   isUnfinished,
   type RolloutSummary,
@@ -20,6 +20,7 @@ import { messageText } from '../../../presentation/past-changes.js';
 import {
   causeText,
   heldText,
+  isShownAsPaused,
   pausedText,
   returnText,
   rollCallText,
@@ -158,13 +159,14 @@ function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): 
   if (rollout === null || !isUnfinished(rollout)) return [];
   const line = (level: 'info' | 'warn', text: string): Spans => [{ text: ` ${glyphs[level]} ${text}`, tone: level }];
   if (rollout.state === 'undoing') return line('warn', `Being undone: ${causeText(rollout)}`);
-  if (!driven) return line('warn', 'Standing still: no command is driving it. The palette can continue or abort it.');
   const excused = progress?.excused ? `; ${excusedText(progress.excused)}` : '';
-  if (isPaused(rollout))
-    return line(
-      'info',
-      `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
-    );
+  if (isShownAsPaused({ rollout, driven })) {
+    const cause = rollout.pausedBy ? ` by ${rollout.pausedBy}` : driven ? '' : ' by an interruption';
+    const state = rollout.stage > 0 && hasStagePassed(rollout) ? ': the stage has passed' : '';
+    const text = `Paused${cause}${pausedText(rollout, nowMs)}${state}${excused}. The palette can continue it.`;
+    return line(driven ? 'info' : 'warn', text);
+  }
+  if (!driven) return line('warn', 'Standing still: the stage has failed. The palette can continue or abort it.');
   if (isReturning(rollout)) return line('info', returnText(rollout.returning));
   if (rollout.heldBy !== undefined) return line('info', heldText(rollout.heldBy));
   if (rollout.stage === 0) return line('info', rollCallText);

@@ -9,7 +9,13 @@ import { type NatsConnection, NatsEvents } from '../../../../messaging/nats/conn
 import { currentMoment } from '../../../../messaging/util/steady-time.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { QuorateEvent } from '../../../../messaging/wire/schemas/events.js';
-import { checkEdit, driveDetached, type Planning, prepareEdit, startPrepared } from '../../../change/write/dialogs.js';
+import {
+  checkEdit,
+  type Planning,
+  prepareEdit,
+  resumeAndFollow,
+  startPrepared,
+} from '../../../change/write/dialogs.js';
 import { authorOf } from '../../../change/write/intent.js';
 import type { SessionClient } from '../../../client/leader-search/search.js';
 import { homeFolder } from '../../../local/user-folders.js';
@@ -346,7 +352,7 @@ async function performStaged(
       return { type: 'rollout-started', number, outcome };
     }
     case 'drive-rollout': {
-      const outcome = await outcomeOf(() => driveDetached(planning, effect.rollout));
+      const outcome = await outcomeOf(() => resumeAndFollow(planning, effect.rollout));
       return { type: 'rollout-driven', outcome, keptIn: effect.keptIn };
     }
   }

@@ -1,9 +1,10 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 
+import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { builtInStages, defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
-import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import { isMoving, isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import type { Reach } from '../../../change/write/dialogs.js';
 import { withEditableFiles } from '../../../contents/views.js';
 import { patchOf } from '../../../model-files/entity-document.js';
@@ -202,7 +203,13 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
   const what = `The rollout of ${rollout.title}`;
   if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
   if (rollout.state === 'running')
-    return flash(state, 'info', `${what} continues on the leader when the next window opens.`);
+    return flash(
+      state,
+      'info',
+      isMoving(rollout)
+        ? `${what} continues on the leader when the next window opens.`
+        : `${what} is ${pauseText(rollout)}.`,
+    );
   // The Rollout screen shows the cause too.
   const hint = keptIn === undefined ? causeText(rollout) : `Your edit is kept in ${keptIn}. ${causeText(rollout)}`;
   return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, hint);

@@ -15,7 +15,7 @@ import { runningConfigs, withVerdicts } from '../../fleet/rollouts/configs-answe
 import { givenPlan } from '../../fleet/rollouts/read-plan.js';
 import type { ReportCounter } from '../../fleet/rollouts/report-counter.js';
 import type { LeaderContext } from '../../fleet/rollouts/rollout-driver.js';
-import { RolloutTimer } from '../../fleet/rollouts/rollout-timer.js';
+import { lookEveryMs, RolloutTimer } from '../../fleet/rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../../fleet/rollouts/staged-rollouts.js';
 import { whyNotInspectable } from '../../fleet/routers/index.js';
 import { pageBytesMax } from '../../limits/answers.js';
@@ -99,7 +99,7 @@ export function rolloutVerbs(
     barrier.isOpen
       ? [
           ...stagedRollouts.timerJobs((from) => leading({ from })),
-          ['policy', () => policy.noteApplied(replica())] as const,
+          ['policy', () => policy.noteApplied(replica()).then(() => lookEveryMs)] as const,
         ]
       : [],
   );
@@ -136,8 +136,9 @@ export function rolloutVerbs(
     'rollout.advance': async (params, context) => {
       if (context.isDeployKey)
         (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), false);
-      return stagedRollouts.advance(leading(context), params);
+      return stagedRollouts.advance(leading(context), params).finally(() => rolloutTimer.wake(params.id));
     },
+    'rollout.pause': (params, context) => stagedRollouts.pause(leading(context), params),
     'rollout.end': async (params, context) => {
       if (context.isDeployKey)
         (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), params.as === 'undone');

@@ -1,7 +1,12 @@
 /** Notices that routers without the change fall silent, as they do if a canary stops forwarding for them. Pure. */
 import { isMostOfFleet } from '../../../../messaging/rules/rollout/fleet-share.js';
 import { idsOf } from '../../../../messaging/rules/rollout-policy/admission.js';
-import { isPaused, type RolloutPlan, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import {
+  hasStagePassed,
+  isMoving,
+  type RolloutPlan,
+  type StagedRollout,
+} from '../../../../messaging/wire/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 
 export type Watched = StagedRollout['onlineAtStart'];
@@ -31,16 +36,21 @@ export function watchedAfterPause(watched: Watched, reports: readonly TimedRepor
   return watched && { ...watched, routers: watched.routers.filter((id) => !ids.has(id)) };
 }
 
-/**
- * A rollout that has lost its driver answers for one more bake time. A paused one has had its bake time.
- * @param activeAtMs when the rollout was last driven or written
- */
-export function pauseStartOf(rollout: StagedRollout, activeAtMs: number): number {
-  return isPaused(rollout) || rollout.waiting ? -Infinity : activeAtMs + rollout.bakeMs;
+/** Whether the stage has no more to show for now, so that the rollout may stay like this for days. */
+export function isResting(rollout: StagedRollout): boolean {
+  return rollout.waiting !== undefined || (hasStagePassed(rollout) && !isMoving(rollout));
 }
 
 /**
- * If an abandoned rollout has cut most routers off, its replacement must bring them back, or else the same harm would
+ * A rollout that is no longer judged, as when it stands still, answers for one more bake time. A resting one has had that time.
+ * @param activeAtMs when the rollout was last judged or written
+ */
+export function pauseStartOf(rollout: StagedRollout, activeAtMs: number): number {
+  return isResting(rollout) ? -Infinity : activeAtMs + rollout.bakeMs;
+}
+
+/**
+ * If a rollout has cut most routers off, its replacement must bring them back, or else the same harm would
  * pass as their normal state. Any other replacement watches the routers that are online at its own start.
  */
 export function watchedByReplacement(
@@ -63,7 +73,7 @@ export function silentWithoutChange(
   reports: ReadonlyMap<string, Report>,
   reached: ReadonlySet<string>,
 ): readonly string[] {
-  if (isPaused(rollout) || rollout.waiting) return [];
+  if (isResting(rollout)) return [];
   return (rollout.onlineAtStart?.routers ?? []).filter((id) => reports.get(id)?.isSilent && !reached.has(id));
 }
 

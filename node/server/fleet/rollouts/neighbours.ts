@@ -68,6 +68,13 @@ export class Neighbours {
     return tested.size === 0 ? undefined : tested.get(policy.spreadConflict(added, tested) ?? '');
   }
 
+  /** The windows for which a rollout waits, or for which the rollout that blocks it waits. */
+  windowsAwaitedBy({ waiting, heldBy }: StagedRollout): StagedRollout['waiting'] {
+    return heldBy === undefined || waiting
+      ? waiting
+      : this.#deps.store.unfinished().find(({ title }) => title === heldBy)?.waiting;
+  }
+
   #note(rollout: StagedRollout): void {
     const known = this.#known.get(rollout.id);
     if (known?.rollout.revision === rollout.revision) return;

@@ -4,10 +4,11 @@ import { namesText } from '../../../../messaging/rules/rollout/reports.js';
 import type { WaitingRouters } from '../../../../messaging/wire/schemas/rollout.js';
 import {
   hasStagePassed,
-  isPaused,
+  isMoving,
   type StagedRollout,
   type StageProgress,
 } from '../../../../messaging/wire/schemas/stages.js';
+import { isResting } from './cut-off.js';
 import type { Participant } from './participants.js';
 
 export interface JudgedStage {
@@ -32,22 +33,24 @@ export type RolloutStep =
   | { readonly type: 'add-canaries'; readonly canaries: readonly Participant[] }
   | { readonly type: 'undo' | 'halt'; readonly reason?: string; readonly failedOn?: readonly string[] };
 
-/** After this time without a driver, other files may replace a rollout. */
-const abandonedAfterMs = 60_000;
-
-/** @param judged null unless the rollout is running, and the writes of its stage are complete */
-export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): RolloutStep {
-  const { state, stage, stages, drive } = rollout;
-  if (state === 'running' && rollout.halted !== undefined) return { type: 'wait' };
-  if (judged && drive && !judged.failure && JSON.stringify(judged.waiting) !== JSON.stringify(rollout.waiting))
-    return { type: 'note-waiting', waiting: judged.waiting };
-  if (judged?.canaries !== undefined) return { type: 'add-canaries', canaries: judged.canaries };
-  if (judged?.progress.state === 'passed' && !hasStagePassed(rollout))
-    return { type: 'pass', progress: judged.progress };
-  // Without `drive`, the client requests all other steps itself.
-  if (drive === undefined) return { type: 'wait' };
+/**
+ * @param judged null unless the rollout is running, and the writes of its stage are complete
+ * @param mayProceed false for a rollout that is paused. It is still judged, and is undone if its routers fail.
+ */
+export function nextStep(
+  rollout: StagedRollout,
+  judged: JudgedStage | null,
+  mayProceed = isMoving(rollout),
+): RolloutStep {
+  const { state, stage, stages } = rollout;
   if (state === 'undoing') return { type: 'undo' };
-  if (judged === null) return { type: 'write', stage: Math.max(1, stage) };
+  if (rollout.halted !== undefined) return { type: 'wait' };
+  if (judged === null) return mayProceed ? { type: 'write', stage: Math.max(1, stage) } : { type: 'wait' };
+  if (!judged.failure && JSON.stringify(judged.waiting) !== JSON.stringify(rollout.waiting))
+    return { type: 'note-waiting', waiting: judged.waiting };
+  if (judged.canaries !== undefined && mayProceed) return { type: 'add-canaries', canaries: judged.canaries };
+  if (judged.progress.state === 'passed' && !hasStagePassed(rollout))
+    return { type: 'pass', progress: judged.progress };
   const { progress, failure, failedOn } = judged;
   if (failure !== undefined) {
     const { reason, spared } = failure;
@@ -56,24 +59,25 @@ export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): Ro
     const why = `it was not undone, because that could take a fix from ${namesText(spared, spared.length)}`;
     return { type: 'halt', reason: `${reason}; ${why}`, failedOn };
   }
-  if (progress.state !== 'passed' || isPaused(rollout)) return { type: 'wait' };
+  if (progress.state !== 'passed' || !mayProceed) return { type: 'wait' };
   return stage < stages.length ? { type: 'write', stage: stage + 1 } : { type: 'complete' };
 }
 
-/** Whether the leader attends to the rollout although no client asks. */
-export function needsNoClient(rollout: StagedRollout): boolean {
-  const { state, drive } = rollout;
-  if (drive === undefined) return false;
-  return state === 'undoing' || (state === 'running' && (drive.detach === true || isPaused(rollout)));
+/**
+ * The time until the stage is judged again. A judgement reads all routers of the rollout, so a large one is judged less often.
+ * Most routers report within milliseconds, so the intervals after a step begin short. They stay well below `watchGapMaxMs`.
+ */
+export function judgedAgainInMs(
+  rollout: StagedRollout,
+  progress: Pick<StageProgress, 'state' | 'bakeLeftMs'> | undefined,
+  { sinceStepMs, at }: { readonly sinceStepMs: number; readonly at: number },
+): number {
+  if ((rollout.waiting?.[0]?.until ?? -Infinity) - at > beforeWindowMs) return beforeWindowMs;
+  const routers = rollout.stages.reduce((sum, count) => sum + count, 0);
+  const shortestMs = Math.min(2_000, Math.max(50, routers / 3));
+  const bakeLeftMs = progress?.state === 'baking' ? progress.bakeLeftMs : 0;
+  const usualMs = Math.max(shortestMs, isResting(rollout) || bakeLeftMs > 0 ? 500 : Math.min(500, sinceStepMs / 10));
+  return bakeLeftMs > 0 ? Math.min(usualMs, bakeLeftMs) : usualMs;
 }
 
-/** @param undrivenMs for how long this leader has seen the rollout without a driver */
-export function hasStalled(rollout: StagedRollout, undrivenMs: number): boolean {
-  if (rollout.state !== 'running') return false;
-  return (
-    rollout.halted !== undefined ||
-    isPaused(rollout) ||
-    rollout.waiting !== undefined ||
-    (!needsNoClient(rollout) && undrivenMs >= abandonedAfterMs)
-  );
-}
+const beforeWindowMs = 4_000;

@@ -18,25 +18,30 @@ import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
+  isMoving,
   isPaused,
   isReturning,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
+  stageTimeoutDefaultMs,
 } from '../../../../messaging/wire/schemas/stages.js';
 import { readBarrier, requireMeta } from '../../../member/callers/requests.js';
 import type { Clock } from '../../../member/clock.js';
+import { isGateRaised } from '../../../model/gates.js';
 import { failedChanges, type ModelStore, policyOf, writerOf } from '../../../model/index.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart } from './cut-off.js';
 import type { Neighbours } from './neighbours.js';
-import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
+import { type JudgedStage, judgedAgainInMs, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { allowsReturn, failuresOfStalled, laterHoldersIn } from './replacement.js';
 import { RollCall } from './roll-call.js';
 import type { RolloutStore } from './rollout-store.js';
+import { lookEveryMs } from './rollout-timer.js';
 import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
+import { watchGapMaxMs } from './stage-watch.js';
 import { type StageWriteDeps, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
@@ -60,8 +65,6 @@ export interface DriverDeps {
 }
 
 const driversMax = 16;
-/** How often a rollout that waits for a window is judged. It is well below the time after which a rollout counts as not driven. */
-const waitingTickMs = 4_000;
 const reasonCharactersMax = 2_000;
 
 export class RolloutDriver {
@@ -74,8 +77,9 @@ export class RolloutDriver {
   readonly #rollCall = new RollCall();
   readonly #queue = new SerialQueue();
   readonly #failures = boundedCache<string, FailedChange[]>(1);
-  /** When this leader first saw the rollout. */
-  #seen = { term: 0, atMs: 0 };
+  /** The judgement with which the last steps have ended. `sinceMs`: when the revision or the phase of the stage last changed. */
+  #last: { readonly key: string; readonly judged: JudgedStage | null; atMs: number; sinceMs: number } | undefined;
+  #polledAtMs = -Infinity;
   #requests = 0;
 
   constructor(id: string, deps: DriverDeps) {
@@ -96,40 +100,63 @@ export class RolloutDriver {
     this.#judge.restart(leading, rollout);
   }
 
-  advance(leading: LeaderContext, { stage, drive }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
+  advance(leading: LeaderContext, params: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
+    const { stage } = params;
     return this.inTurn(leading, async () => {
       let rollout = this.#store.named(this.id);
       if (rollout.state !== 'running') return rollout;
+      if (rollout.pausedBy !== undefined && !params.resume) throw pausedError(rollout);
       if (stage > Math.min(rollout.written + 1, rollout.stages.length) && stage > rollout.stage) {
         if (this.#isBound(rollout) && !leading.overridesPolicy) await this.#permitted(leading, rollout, stage);
         throw new QuorateError('invalid-request', `stage ${stage} is not the next stage of the rollout`);
       }
       if (stage > rollout.stage) rollout = await this.#permitted(leading, rollout, stage);
-      if (rollout.stage === 0) rollout = await this.#beginReturn(leading, rollout);
-      const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
-      // A client that sends no `drive` requests each stage itself, so `untilStage` is cleared.
-      const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
+      const timeoutMs = rollout.drive?.timeoutMs ?? stageTimeoutDefaultMs;
+      const drive = params.drive ?? { timeoutMs, detach: true, untilStage: stage };
       rollout = await this.#store.update(leading, rollout, {
-        drivers,
-        drive: drive ?? kept,
+        drivers: [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax),
+        drive: this.#canPause ? { ...drive, detach: true } : drive,
         waiting: undefined,
         ...(leading.isNow && { now: true }),
-        ...((isPaused(rollout) || rollout.waiting || !this.isDriven(rollout)) && {
+        ...((!isMoving(rollout) || rollout.waiting) && {
           onlineAtStart: await this.#watchedOnResume(leading, rollout),
         }),
+        pausedBy: undefined,
         halted: undefined,
         failedOn: undefined,
       });
-      const isLeftToLeader = drive !== undefined && rollout.stage === 0;
-      if (isLeftToLeader && isReturning(rollout)) return rollout;
+      if (!rollout.drive?.detach) this.#polledAtMs = this.#clock.monotonicMs();
+      rollout = await this.#beginReturn(leading, rollout);
+      if (isReturning(rollout)) return rollout;
       rollout = await this.#withWatched(leading, rollout);
-      if (isLeftToLeader) {
-        const step = { type: 'write', stage } as const;
-        if (!this.#awaitsRollCall(leading, rollout, step)) await this.#takeUnlessHeld(leading, rollout, step);
-        return this.#store.named(this.id);
-      }
-      return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
+      if (rollout.stage > 0) return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
+      const step = { type: 'write', stage } as const;
+      if (!this.#awaitsRollCall(leading, rollout, step)) await this.#takeUnlessHeld(leading, rollout, step);
+      return this.#store.named(this.id);
     });
+  }
+
+  /** An interruption is stored as 0.13.0 stores a rollout whose command has ended, so it needs no gate. */
+  pause(leading: LeaderContext, { interrupted }: ApiParsedParams<'rollout.pause'>): Promise<StagedRollout> {
+    return this.inTurn(leading, async () => {
+      const rollout = this.#store.named(this.id);
+      const { state, drive, pausedBy } = rollout;
+      if (state !== 'running' || pausedBy !== undefined) return rollout;
+      if (interrupted)
+        return drive && isMoving(rollout)
+          ? this.#store.update(leading, rollout, { drive: { ...drive, detach: false }, drivers: [] })
+          : rollout;
+      if (this.#canPause) return this.#store.update(leading, rollout, { pausedBy: leading.by });
+      throw new QuorateError(
+        'gate-closed',
+        'a rollout can be paused only after all controllers run 0.14.0, and their upgrade is final',
+        'Interrupt the command that follows the rollout, or undo the rollout with `quorate rollout abort`.',
+      );
+    });
+  }
+
+  get #canPause(): boolean {
+    return isGateRaised(this.#storage.model, 'rollout-pause');
   }
 
   end(leading: LeaderContext, { as, reason, unlessFailing }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
@@ -147,45 +174,73 @@ export class RolloutDriver {
   }
 
   async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
-    // Anybody may read, so only the polls of an operator who has advanced the rollout move it.
     const isDriver = drives && this.#store.find(this.id)?.drivers?.includes(leading.by) === true;
-    const stepped = isDriver ? await this.#queue.run(() => this.#drive(leading)) : null;
+    if (isDriver) await this.#queue.run(() => this.#driveForPoll(leading));
     const rollout = this.#store.find(this.id) ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
     if (isDriver) refuseHalted(rollout);
     const { stages, writes } = this.#store.planOf(rollout);
-    const judged = isDriver ? stepped : await this.#judged(leading, rollout, drives && rollout.drivers === undefined);
-    const stalled = details ? this.stalled(leading) : undefined;
-    const more = {
+    const stalled = details ? this.stalled() : undefined;
+    return {
+      rollout,
+      driven: this.isDriven(rollout),
+      progress: await this.#progressOf(leading, rollout, details),
       ...(details && { details: { stages, entities: writes.map(entityKey) } }),
       ...(stalled && {
         stalled: { failures: this.failuresOf(stalled, leading), allowsReturn: allowsReturn(rollout) },
       }),
     };
-    return { rollout, driven: this.isDriven(rollout), progress: judged?.progress ?? null, ...more };
   }
 
-  /** Drives the rollout if it needs no client, in the name of the operator who last advanced it. */
-  async attend(rollout: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<void> {
-    const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
-    this.#undrivenMs(leading);
-    if (!needsNoClient(rollout) || this.#maySkipTick(rollout)) return;
-    await this.inTurn(leading, async () => {
-      // A client may have resumed it meanwhile.
-      if (needsNoClient(this.#store.find(this.id) ?? rollout)) await this.#drive(leading);
-    });
+  /**
+   * Commands that follow the rollout share the timer's judgement, so that their number does not matter.
+   * @param isFresh for a reader that decides by the answer, such as a promotion
+   */
+  async #progressOf(
+    leading: LeaderContext,
+    rollout: StagedRollout,
+    isFresh: boolean,
+  ): Promise<RolloutView['progress']> {
+    const last = this.#last;
+    if (isFresh || last?.key !== stepKeyOf(leading, rollout) || !last.judged || !this.#judge.isWatching)
+      return (await this.#judged(leading, rollout, false))?.progress ?? null;
+    const { progress } = last.judged;
+    const ageMs = progress.state === 'baking' ? Math.floor(this.#clock.monotonicMs() - last.atMs) : 0;
+    return { ...progress, bakeLeftMs: Math.max(0, progress.bakeLeftMs - ageMs) };
   }
 
-  /** Whether this tick can be skipped. A rollout can wait days for a window, and each evaluation reads all routers. */
-  #maySkipTick({ waiting }: StagedRollout): boolean {
-    const opensInMs = (waiting?.[0]?.until ?? -Infinity) - this.#clock.now();
-    return opensInMs > waitingTickMs && this.#clock.monotonicMs() - this.#judge.drivenAtMs < waitingTickMs;
+  /**
+   * Until the gate `rollout-pause` is raised, a command of 0.13.0 moves its rollout with its polls, and can stop it by ending.
+   * It leaves a rollout that waits for a window to the leader.
+   */
+  async #driveForPoll(leading: LeaderContext): Promise<void> {
+    const { drive, drivers } = this.#store.named(this.id);
+    if (drive === undefined || drive.detach || !drivers?.includes(leading.by)) return;
+    this.#polledAtMs = this.#clock.monotonicMs();
+    await this.#drive(leading, (rollout) => !isPaused(rollout));
+    const rollout = this.#store.named(this.id);
+    if (this.#deps.neighbours.windowsAwaitedBy(rollout))
+      await this.#store.update(leading, rollout, { drive: { ...drive, detach: true } });
+  }
+
+  /**
+   * Takes the steps that are due, in the name of the operator who last advanced the rollout.
+   * @returns the time until the next call
+   */
+  async attend(found: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<number> {
+    if (found.state === 'running' && (found.drive === undefined || found.halted !== undefined)) return lookEveryMs;
+    const leading = leadingAs(found.endedBy ?? found.drivers?.[0] ?? found.startedBy);
+    await this.inTurn(leading, () => this.#drive(leading, isMoving));
+    const sinceStepMs = this.#clock.monotonicMs() - (this.#last?.sinceMs ?? 0);
+    const rollout = this.#store.find(this.id) ?? found;
+    return judgedAgainInMs(rollout, this.#last?.judged?.progress, { sinceStepMs, at: this.#clock.now() });
   }
 
   /** The rollout, if another may replace it. */
-  stalled(leading: LeaderContext): Stage | undefined {
+  stalled(): Stage | undefined {
     const rollout = this.#store.find(this.id);
-    if (rollout === undefined || !hasStalled(rollout, this.#undrivenMs(leading))) return undefined;
+    if (rollout?.state !== 'running') return undefined;
+    if (this.isDriven(rollout) && !isPaused(rollout) && rollout.waiting === undefined) return undefined;
     return { rollout, plan: this.#store.planOf(rollout), model: this.#storage.model };
   }
 
@@ -199,14 +254,6 @@ export class RolloutDriver {
   /** Refreshes the rollout's `failures`, because other rollouts may have failed or succeeded since it started. */
   #withFailures(rollout: StagedRollout): StagedRollout {
     return { ...rollout, failures: failedChanges(this.#storage.model) };
-  }
-
-  /** A new leader cannot know when the rollout was last driven, so it counts from its own first look. */
-  #undrivenMs({ replica }: LeaderContext): number {
-    const { term } = replica.leadership();
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#seen.term !== term) this.#seen = { term, atMs: nowMs };
-    return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
 
   /**
@@ -224,10 +271,7 @@ export class RolloutDriver {
         ? this.#deps.neighbours.blockerOf(rollout, added, leading.policy)
         : undefined;
       if (holder === undefined) return this.#withRoutersOf(leading, rollout, step);
-      // If the blocking rollout waits for a window, detach this rollout, because a command must not wait that long.
-      const drive = holder.waiting && rollout.drive ? { ...rollout.drive, detach: true } : rollout.drive;
-      if (holder.title !== rollout.heldBy || drive?.detach !== rollout.drive?.detach)
-        await this.#store.update(leading, rollout, { heldBy: holder.title, drive });
+      if (holder.title !== rollout.heldBy) await this.#store.update(leading, rollout, { heldBy: holder.title });
       return undefined;
     });
     if (begun !== undefined) await this.#writeThrough(leading, begun, begun.stage);
@@ -248,21 +292,34 @@ export class RolloutDriver {
     });
   }
 
-  /** Takes all steps that are due. Returns the judgement of the stage at which the rollout then waits. */
-  async #drive(leading: LeaderContext): Promise<JudgedStage | null> {
+  /** Takes all steps that are due, and keeps the judgement of the stage at which the rollout then waits. */
+  async #drive(leading: LeaderContext, mayProceed: (rollout: StagedRollout) => boolean): Promise<void> {
+    const judged = await this.#takeSteps(leading, mayProceed);
+    const rollout = this.#store.find(this.id);
+    const [key, atMs, last] = [rollout ? stepKeyOf(leading, rollout) : '', this.#clock.monotonicMs(), this.#last];
+    const isSame = last?.key === key && !last.judged?.progress.bakeLeftMs === !judged?.progress.bakeLeftMs;
+    this.#last = { key, judged, atMs, sinceMs: isSame ? last.sinceMs : atMs };
+  }
+
+  async #takeSteps(
+    leading: LeaderContext,
+    mayProceed: (rollout: StagedRollout) => boolean,
+  ): Promise<JudgedStage | null> {
     for (
       let rollout = this.#store.find(this.id);
       rollout && isUnfinished(rollout);
       rollout = this.#store.find(this.id)
     ) {
-      if (rollout.state === 'running' && isReturning(rollout)) {
-        const failed = await this.#judge.judgeReturn(leading, rollout);
+      if (rollout.state === 'running' && rollout.stage === 0) {
+        if (!mayProceed(rollout)) return null;
+        rollout = await this.#beginReturn(leading, rollout);
+        const failed = isReturning(rollout) ? await this.#judge.judgeReturn(leading, rollout) : undefined;
         if (failed === null) return null;
-        rollout = await this.#endReturn(leading, rollout, failed);
+        if (failed !== undefined) rollout = await this.#endReturn(leading, rollout, failed);
       }
       rollout = await this.#withWatched(leading, rollout);
       const judged = await this.#judged(leading, rollout, true);
-      const step = nextStep(rollout, judged);
+      const step = nextStep(rollout, judged, mayProceed(rollout));
       if (step.type === 'wait') return judged;
       const undoIfRefused = async (error: unknown): Promise<boolean> => {
         const now = this.#store.named(this.id);
@@ -282,7 +339,7 @@ export class RolloutDriver {
   async #beginReturn(leading: LeaderContext, given: StagedRollout): Promise<StagedRollout> {
     const { replaced } = given;
     const { model } = this.#storage;
-    if (replaced === undefined) return given;
+    if (replaced === undefined || given.stage > 0 || given.position !== null) return given;
     const returning = given.returning ?? laterHoldersIn({ rollout: given, plan: this.#store.planOf(given), model });
     if (returning.length === 0) return given;
     // The record comes first, because the model no longer names these routers after the writes.
@@ -332,11 +389,9 @@ export class RolloutDriver {
           drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
         });
       case 'note-waiting': {
-        const { drive, onlineAtStart } = rollout;
         const { waiting } = step;
-        if (waiting)
-          return this.#store.update(leading, rollout, { waiting, drive: drive && { ...drive, detach: true } });
-        const watched = watchedAfterPause(onlineAtStart, [...leading.reports.progress()], -Infinity);
+        if (waiting) return this.#store.update(leading, rollout, { waiting });
+        const watched = watchedAfterPause(rollout.onlineAtStart, [...leading.reports.progress()], -Infinity);
         return this.#store.update(leading, rollout, { waiting, onlineAtStart: watched });
       }
       case 'pass': {
@@ -364,6 +419,7 @@ export class RolloutDriver {
       this.#store.update(leading, rollout, {
         returning: undefined,
         heldBy: undefined,
+        pausedBy: undefined,
         waiting: undefined,
         healthyElsewhere: undefined,
         programFaults: undefined,
@@ -495,16 +551,19 @@ export class RolloutDriver {
       : null;
   }
 
+  /** False if the rollout was interrupted, or stands still. */
   isDriven(rollout: StagedRollout): boolean {
-    return needsNoClient(rollout) || (rollout.halted === undefined && this.#judge.isDriven);
+    if (rollout.halted !== undefined) return false;
+    const isPolled = Boolean(rollout.drivers?.length) && this.#clock.monotonicMs() - this.#polledAtMs < watchGapMaxMs;
+    return rollout.state === 'undoing' || isMoving(rollout) || isPaused(rollout) || isPolled;
   }
 
   /** The time from which the loss of a router says nothing about the change, on the monotonic clock. */
   async pausedSinceMs(rollout: StagedRollout): Promise<number> {
-    // A new leader has not seen the driver, but knows when the stage was written.
+    // A new leader has not judged the stage, but knows when the stage was written.
     const writtenAt = (await this.#store.lastWriteAt(writerOf(rollout))) ?? rollout.startedAt;
     const writtenAtMs = this.#clock.monotonicMs() - (this.#clock.now() - writtenAt);
-    return pauseStartOf(rollout, Math.max(writtenAtMs, this.#judge.drivenAtMs));
+    return pauseStartOf(rollout, Math.max(writtenAtMs, this.#judge.watchedAtMs));
   }
 
   #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
@@ -524,6 +583,14 @@ export class RolloutDriver {
       )
       .finally(() => (this.#requests -= 1));
   }
+}
+
+function pausedError({ title, pausedBy }: StagedRollout): QuorateError {
+  return new QuorateError(
+    'rollout-running',
+    `${pausedBy} has paused the rollout of ${title}`,
+    'Nothing was changed. Continue it with `quorate rollout resume` of 0.14.0 or later, or with the field `resume`.',
+  );
 }
 
 function stepKeyOf({ replica }: LeaderContext, { id, revision }: StagedRollout): string {

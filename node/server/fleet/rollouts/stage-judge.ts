@@ -57,11 +57,11 @@ export class StageJudge {
     this.#clock = clock;
   }
 
-  get isDriven(): boolean {
-    return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
+  get isWatching(): boolean {
+    return this.#watch?.isUnbroken(this.#clock.monotonicMs()) === true;
   }
 
-  get drivenAtMs(): number {
+  get watchedAtMs(): number {
     return this.#watch?.askedAtMs ?? -Infinity;
   }
 
@@ -81,7 +81,7 @@ export class StageJudge {
     return Array.from(reports.progress(), (each) => ({ ...each, applied: reportIn(each.id, each.applied) }));
   }
 
-  /** @param drives whether the caller keeps the bake time running */
+  /** @param drives false for a judgement that only answers a request, and prompts no router */
   async judge(
     leading: JudgeContext,
     rollout: StagedRollout,
@@ -151,7 +151,7 @@ export class StageJudge {
   }
 
   #watchOf(leading: JudgeContext, rollout: StagedRollout, drives: boolean): StageWatch {
-    const isCovered = this.#watch?.key === this.#keyOf(leading, rollout) && this.isDriven;
+    const isCovered = this.#watch?.key === this.#keyOf(leading, rollout) && this.isWatching;
     const watch = (isCovered && this.#watch) || this.#newWatch(leading, rollout);
     if (drives) {
       this.#watch = watch;

@@ -1,7 +1,6 @@
 /**
- * Records the facts about the current stage that depend on time. They exist only in the leader's memory, and only while
- * a command or the leader's timer keeps asking. A change of leader or a pause of the command therefore restarts the bake
- * time.
+ * Records the facts about the current stage that depend on time. They exist only in the leader's memory, so a change of leader
+ * restarts the bake time.
  */
 
 import { isSettled } from '../../../../messaging/rules/rollout/report-verdict.js';
@@ -14,8 +13,8 @@ import type { RouterReport } from './router-state.js';
 import type { StageDecision } from './stage-state.js';
 import { WindowWaits } from './window-waits.js';
 
-/** A command that has not asked for this long no longer drives its rollout. */
-export const drivenForMs = 10_000;
+/** If a stage was not judged for this long, harm may have come and gone unseen, so its watch begins again. */
+export const watchGapMaxMs = 10_000;
 /** Routers normally report without being asked. Once no report has come for this time, the leader prompts the rest. */
 const promptAfterMs = 1_000;
 
@@ -51,8 +50,8 @@ export class StageWatch {
     this.#endedBefore = new WeakSet([...routers].flatMap(({ ended }) => ended));
   }
 
-  isDriven(nowMs: number): boolean {
-    return nowMs - this.askedAtMs < drivenForMs;
+  isUnbroken(nowMs: number): boolean {
+    return nowMs - this.askedAtMs < watchGapMaxMs;
   }
 
   shouldPrompt(pending: number, nowMs: number): boolean {

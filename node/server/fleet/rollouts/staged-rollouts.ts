@@ -1,7 +1,4 @@
-/**
- * Answers the verbs `rollout.*`, and admits new rollouts beside the unfinished ones. A timer drives the detached and paused
- * rollouts. Any other rollout advances only when its command polls, so it stands still as soon as that command is killed.
- */
+/** Answers the verbs `rollout.*`, and admits new rollouts beside the unfinished ones. A timer drives them. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { endOfRollout } from '../../../../messaging/rules/rollout/events.js';
@@ -11,6 +8,7 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
 import type { RolloutStart, StoredPlan } from '../../../../messaging/wire/schemas/stages.js';
 import {
+  hasStagePassed,
   isPaused,
   isUnfinished,
   type RolloutPlan,
@@ -28,6 +26,7 @@ import { Neighbours } from './neighbours.js';
 import { replacementOf } from './replacement.js';
 import { type LeaderContext, RolloutDriver } from './rollout-driver.js';
 import { RolloutStore } from './rollout-store.js';
+import type { Job } from './rollout-timer.js';
 import { commandOf } from './stage-writes.js';
 
 interface Deps {
@@ -68,7 +67,9 @@ export class StagedRollouts {
   }
 
   #summaryOf(rollout: StagedRollout, all: readonly StagedRollout[]): RolloutSummary {
-    const { id, title, startedBy, state, stage, stages } = rollout;
+    const { id, title, startedBy, state, stage, stages, halted } = rollout;
+    const driven = this.#driverOf(id).isDriven(rollout);
+    const paused = state === 'running' && halted === undefined && (isPaused(rollout) || !driven);
     return {
       id,
       name: nameAmong(rollout, all),
@@ -77,8 +78,8 @@ export class StagedRollouts {
       undoing: state === 'undoing',
       stage,
       stages: stages.length,
-      driven: this.#driverOf(id).isDriven(rollout),
-      ...(isPaused(rollout) && { paused: true, passedAt: rollout.passedAt }),
+      driven,
+      ...(paused && { paused, passedAt: hasStagePassed(rollout) ? rollout.passedAt : undefined }),
       ...(rollout.waiting && {
         waiting: rollout.waiting.slice(0, 1).map((each) => ({ ...each, routers: each.routers.slice(0, 3) })),
       }),
@@ -110,14 +111,14 @@ export class StagedRollouts {
 
   async #admit(
     leading: LeaderContext,
-    { plan, retry, replaces, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
+    { plan, retry, replaces, drive, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
     storedPlan: StoredPlan | undefined,
   ): Promise<StagedRollout> {
     const found = this.#store.find(given.id);
     if (found !== undefined) return found;
     await this.#store.refuseUsedId(given.id);
     const former = this.#driverOf(replaces ?? given.id);
-    const stalled = former.stalled(leading);
+    const stalled = former.stalled();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
     const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
@@ -134,6 +135,7 @@ export class StagedRollouts {
         ...given,
         ...begun,
         ...admitted,
+        ...(drive && { drive: { ...drive, detach: true }, drivers: [startedBy] }),
         now: leading.isNow || undefined,
         onlineAtStart,
         replaced,
@@ -153,6 +155,10 @@ export class StagedRollouts {
     return this.#driverOf(params.id).advance(leading, params);
   }
 
+  pause(leading: LeaderContext, params: ApiParsedParams<'rollout.pause'>): Promise<StagedRollout> {
+    return this.#driverOf(params.id).pause(leading, params);
+  }
+
   end(leading: LeaderContext, params: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
     return this.#driverOf(params.id).end(leading, params);
   }
@@ -168,13 +174,21 @@ export class StagedRollouts {
         : (this.#store.find(given) ?? endedRollouts(model).find((each) => hasName(each, given)))
       )?.id ?? '';
     const view = await this.#driverOf(id).view(leading, params);
+    const { rollout } = view;
+    if (rollout === null) return view;
     const all = this.#store.unfinished();
-    const name = view.rollout && (all.length > 1 || view.rollout.waiting) ? nameAmong(view.rollout, all) : undefined;
-    return { ...view, rollout: view.rollout && { ...view.rollout, name, failures: failedChanges(model) } };
+    const waiting = this.#neighbours.windowsAwaitedBy(rollout);
+    const name = all.length > 1 || waiting ? nameAmong(rollout, all) : undefined;
+    // A command that polls with `drives` would stop following a rollout that has both `detach` and `heldBy`.
+    const drive =
+      params.drives && rollout.drive && rollout.heldBy && !waiting
+        ? { ...rollout.drive, detach: false }
+        : rollout.drive;
+    return { ...view, rollout: { ...rollout, name, waiting, drive, failures: failedChanges(model) } };
   }
 
   /** One job for each unfinished rollout, for the timer to run. */
-  timerJobs(leadingAs: (operator: string) => LeaderContext): readonly (readonly [string, () => Promise<void>])[] {
+  timerJobs(leadingAs: (operator: string) => LeaderContext): readonly (readonly [string, Job])[] {
     return this.#store.unfinished().map((each) => [each.id, () => this.#driverOf(each.id).attend(each, leadingAs)]);
   }
 

@@ -4,7 +4,7 @@
  * rollout has that allowance for itself.
  */
 
-import { startRollout } from '../../../../console/change/rollout/drive/start.js';
+import { prepareRollout } from '../../../../console/change/rollout/drive/start.js';
 import { inputOfEdits, stepsOfEdits } from '../../../../console/change/rollout/plan/edit-plan.js';
 import { planStages } from '../../../../console/change/rollout/plan/stage-plan.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
@@ -184,19 +184,19 @@ class Writer {
     const sizes = parseStages(random.pick(['1', '1', '2', '100%'])) ?? [];
     const planned = planStages({ ...change, routers: (await api.request('routers.list', {})).routers, sizes });
     if (planned === null) return;
-    const rollout = await startRollout(api, {
+    const start = await prepareRollout(api, {
       steps: change.steps,
       planned,
       input: inputOfEdits(edits),
       bakeMs: random.chance(0.8) ? bakeMs : 0,
     });
-    await api.request('rollout.advance', { id: rollout.id, stage: 1 });
+    await api.request('rollout.advance', { id: (await start()).id, stage: 1 });
   }
 
   /** Advances or ends the rollout, whether its stage has passed or not. */
   async #push(): Promise<void> {
     const [api, { random, time }] = [this.#api, this.#site];
-    const ask = () => api.request('rollout.get', { drives: true });
+    const ask = () => api.request('rollout.get', {});
     const untilMs = time.now + (random.chance(0.4) ? 1.5 * bakeMs : 0);
     while (time.now < untilMs && (await ask()).progress?.state === 'baking') await time.sleep(1_000);
     const { rollout } = await ask();

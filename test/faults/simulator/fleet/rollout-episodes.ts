@@ -59,6 +59,7 @@ function faultsOf(fleet: Fleet, trial: RolloutTrial): Readonly<Record<string, ()
         () => trial.drive(),
       ),
     'a second command runs': () => trial.drive(),
+    'the rollout is paused': () => trial.pause(),
     'an operator ends the rollout': () => trial.end(random.chance(0.7) ? 'undone' : 'completed'),
     'another client writes': () => writeBeside(fleet),
     'the leader restarts': () =>

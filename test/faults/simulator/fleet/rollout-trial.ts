@@ -3,14 +3,19 @@
  * checks take the stages so far from the rollout's record, and compare them with what the routers run.
  */
 
-import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/change/rollout/drive/drive.js';
-import { startRollout } from '../../../../console/change/rollout/drive/start.js';
+import { driveRollout } from '../../../../console/change/rollout/drive/drive.js';
+import { prepareRollout } from '../../../../console/change/rollout/drive/start.js';
 import { inputOfEdits, stepsOfEdits } from '../../../../console/change/rollout/plan/edit-plan.js';
 import { planStages } from '../../../../console/change/rollout/plan/stage-plan.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/clients/api/client.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { isRetryable, toQuorateError } from '../../../../messaging/wire/errors.js';
-import { isUnfinished, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
+import {
+  isMoving,
+  isUnfinished,
+  type StagedRollout,
+  stageTimeoutDefaultMs,
+} from '../../../../messaging/wire/schemas/stages.js';
 import { subjectsOf } from '../../../../messaging/wire/subjects.js';
 import { rolloutWithId } from '../../../../node/model/index.js';
 import { configType, type EdgeData, EdgeRouter, type Program } from './edge-router.js';
@@ -73,12 +78,13 @@ export class RolloutTrial {
     if (planned === null) throw new Error('the change has no stages');
     this.#stages = planned.plan.stages;
     site.trace?.(`rollout of ${JSON.stringify(this.#data)}: ${JSON.stringify(planned.plan)}`);
-    ({ id: this.#id } = await startRollout(api, {
+    const start = await prepareRollout(api, {
       steps: change.steps,
       planned,
       input: inputOfEdits(edits),
       bakeMs: this.#bakeMs,
-    }));
+    });
+    this.#id = (await start()).id;
     void this.#observe();
   }
 
@@ -100,14 +106,20 @@ export class RolloutTrial {
     await fleet.until(() => this.#routerProblem());
   }
 
-  /** Starts a command that drives the rollout, as `quorate rollout resume` does. */
+  /** Starts `quorate rollout resume`. */
   drive(): void {
     const detach = this.#fleet.site.random.chance(0.4);
     this.#command(async (client, signal) => {
       const { rollout } = await client.request('rollout.get', {});
       if (rollout?.id === this.#id)
-        await driveRollout(client, rollout, { detach, timeoutMs: stageTimeoutDefaultMs, signal });
+        await driveRollout(client, rollout, { detach, resume: true, timeoutMs: stageTimeoutDefaultMs, signal });
     });
+  }
+
+  /** Starts `quorate rollout pause`, or sends the request of an interrupted command. */
+  pause(): void {
+    const interrupted = this.#fleet.site.random.chance(0.5);
+    this.#command((client) => client.request('rollout.pause', { id: this.#id, interrupted }));
   }
 
   /** Starts `quorate rollout promote` or `abort`. */
@@ -129,7 +141,7 @@ export class RolloutTrial {
       const rollout = await this.#record();
       if (this.#commands.size > 0) return 'a command does not end';
       if (rollout === null || !isUnfinished(rollout)) return undefined;
-      if (rollout.drive?.detach !== true) this.drive();
+      if (rollout.state === 'running' && !isMoving(rollout)) this.drive();
       return `the rollout is ${rollout.state}`;
     });
     await fleet.settle();

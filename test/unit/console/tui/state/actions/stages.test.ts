@@ -84,13 +84,13 @@ test('an edit that needs the default stages leads to them without a key, and any
 
 const watching = (view = stagedView): State => watchingStages(rejectingState(), view);
 
-test('the Rollout screen shows the stages and the bake time left, and says when nothing drives the rollout', (t) => {
+test('the Rollout screen shows the stages and the bake time left, and says if the rollout was interrupted', (t) => {
   t.regex(frameOf(watching()), /stage 2 of 3: {2}● 1 router {2}▶ 1 router {2}· 3 routers[\s\S]*baking, 42.* left/u);
   t.deepEqual(
     rolloutRows(watching()).map(({ id, state }) => `${id} ${state}`),
     ['edge-2 received', 'edge-1 applied', 'edge-3 waiting', 'edge-4 waiting', 'edge-7 waiting'],
   );
-  t.regex(frameOf(watching({ ...stagedView, driven: false })), /Standing still/u);
+  t.regex(frameOf(watching({ ...stagedView, driven: false })), /Paused by an interruption/u);
   const rollout = { ...stagedRollout, passed: 2, drive: { timeoutMs: 1, untilStage: 2 } };
   t.regex(frameOf(watching({ ...stagedView, rollout })), /Paused: the stage has passed/u);
   const dated = { ...rollout, passedAt: watching(stagedView).now - 300_000 };

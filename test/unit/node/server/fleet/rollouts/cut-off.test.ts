@@ -34,8 +34,8 @@ test('a large fleet is watched through an even sample', (t) => {
 
 const resumptions: readonly [title: string, Partial<StagedRollout>, lostAtMs: number, watched: string][] = [
   ['forgets the routers that were lost in a pause', paused, soonMs, 'ae'],
-  ['forgets those that were lost long after its driver', {}, laterMs, 'ae'],
-  ['watches those that were lost within a bake time of its driver', {}, soonMs, 'abcde'],
+  ['forgets those that were lost long after it was last judged', {}, laterMs, 'ae'],
+  ['watches those that were lost within a bake time of its last judgement', {}, soonMs, 'abcde'],
 ];
 
 for (const [title, given, lostAtMs, watched] of resumptions)

@@ -5,13 +5,15 @@ import { readReport } from '../../../../../../messaging/rules/rollout/programs.j
 import { skipRefusal } from '../../../../../../messaging/rules/rollout/report-verdict.js';
 import { unintendedStop } from '../../../../../../messaging/rules/rollout/reports.js';
 import type { Rejection } from '../../../../../../messaging/wire/schemas/rollout.js';
-import { hasStalled } from '../../../../../../node/server/fleet/rollouts/next-step.js';
+import { type JudgedStage, judgedAgainInMs, nextStep } from '../../../../../../node/server/fleet/rollouts/next-step.js';
+import { summaryOf } from '../../../../../../node/server/fleet/rollouts/report-counter.js';
 import {
   conditionsIn,
   conditionsWith,
   type RouterState,
   stateOf,
 } from '../../../../../../node/server/fleet/rollouts/router-state.js';
+import { watchGapMaxMs } from '../../../../../../node/server/fleet/rollouts/stage-watch.js';
 import { firstStage, written } from '../../../../../support/reports.js';
 
 test('a troubled router is harmed only by a rejection that its earlier fault does not explain', (t) => {
@@ -70,18 +72,49 @@ test('a rollout of 0.6.0 keeps what it has recorded of its unhealthy routers', (
   t.like(conditionsIn({ ...firstStage, unhealthy: ['a'] })('a'), { wasUnhealthy: true, unhealthyAtStage: true });
 });
 
-test('a rollout has stalled if it is paused, stands still, or has had no driver for a minute', (t) => {
-  const drive = { timeoutMs: 1 };
-  for (const [given, undrivenMs, expected] of [
-    [{ drive }, 59_999, false],
-    [{ drive }, 60_000, true],
-    [{}, 60_000, true],
-    [{ drive, halted: 'failed' }, 0, true],
-    [{ drive: { ...drive, detach: true } }, 60_000, false],
-    [{ drive: { ...drive, untilStage: 1 }, passed: 1 }, 0, true],
-    [{ state: 'undoing' }, 60_000, false],
-  ] as const)
-    t.is(hasStalled({ ...firstStage, ...given }, undrivenMs), expected, JSON.stringify(given));
+const drive = { timeoutMs: 1, detach: true };
+
+test('a paused rollout reaches no further router, and is still judged and undone', (t) => {
+  const routers = summaryOf({ get: () => undefined }, written, []);
+  const judged = (state: JudgedStage['progress']['state'], more = {}): JudgedStage => ({
+    progress: { state, bakeLeftMs: 0, routers },
+    failedOn: [],
+    ...more,
+  });
+  for (const [given, stage, ifMoving, ifPaused] of [
+    [{ stage: 0, written: 0 }, null, 'write', 'wait'],
+    [{}, judged('baking'), 'wait', 'wait'],
+    [{}, judged('baking', { canaries: [] }), 'add-canaries', 'wait'],
+    [{}, judged('passed'), 'pass', 'pass'],
+    [{ passed: 1 }, judged('passed'), 'write', 'wait'],
+    [{ stage: 2, passed: 2 }, judged('passed'), 'complete', 'wait'],
+    [{ passed: 1 }, judged('failed', { failure: { reason: '', spared: [] } }), 'undo', 'undo'],
+    [{ state: 'undoing' }, null, 'undo', 'undo'],
+    [{ halted: 'failed', passed: 1 }, judged('passed'), 'wait', 'wait'],
+  ] as const) {
+    const ways = [{ drive }, { drive, pausedBy: 'ann' }, { drive: { ...drive, detach: false } }, {}];
+    const steps = ways.map((way) => nextStep({ ...firstStage, stages: [1, 1], ...way, ...given }, stage).type);
+    t.deepEqual(steps, [ifMoving, ifPaused, ifPaused, ifPaused], JSON.stringify(given));
+  }
+});
+
+test('a stage is judged less often if it is large or nothing is due, and always within the gap of its watch', (t) => {
+  const night = [{ until: 3_600_000, count: 1, routers: ['a'] }];
+  for (const [given, bakeLeftMs, sinceStepMs, expected] of [
+    [{}, 0, 0, 50],
+    [{}, 0, 2_000, 200],
+    [{}, 0, 60_000, 500],
+    [{}, 30_000, 0, 500],
+    [{}, 70, 0, 70],
+    [{ passed: 1, pausedBy: 'ann' }, 0, 0, 500],
+    [{ stages: [1, 749, 2_250] }, 0, 0, 1_000],
+    [{ stages: [1, 99_999] }, 30_000, 0, 2_000],
+    [{ waiting: night }, 0, 0, 4_000],
+  ] as const satisfies readonly [object, number, number, number][]) {
+    const rollout = { ...firstStage, drive, ...(given as object) };
+    const dueInMs = judgedAgainInMs(rollout, { state: 'baking', bakeLeftMs }, { sinceStepMs, at: 0 });
+    t.deepEqual([dueInMs, dueInMs < watchGapMaxMs / 2], [expected, true], JSON.stringify(given));
+  }
 });
 
 test('under a policy, a rollout moves only from a stage that has passed to the next one', (t) => {

@@ -59,7 +59,13 @@ function outcomeOf(before: Site, after: Site | ((nowMs: number) => Site), change
     const rejection = applied?.rejected.find(({ id }) => changed.includes(id));
     return rejection ? { state: 'rejected', rejection, final: true } : { state: 'applied' };
   };
-  const begun: StagedRollout = { ...firstStage, stage: 0, stages: [1], drivers: ['ann'], drive: { timeoutMs } };
+  const begun: StagedRollout = {
+    ...firstStage,
+    stage: 0,
+    stages: [1],
+    drivers: ['ann'],
+    drive: { timeoutMs, detach: true },
+  };
   const conditions = conditionsWith(begun, { planned: ['a'], joining: ['a'] }, [reportOf(before, 0)], []);
   // A new leader has only the record.
   const rollout = stagedRolloutSchema.parse(

@@ -233,7 +233,7 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
   ['even if no other was online', { stages: 'a', start: { offline: 'a' } }, { offline: '', silent: 'z' }, 'pass'],
   [
     'a pause does not count',
-    { rollout: { passed: 1, drive: { timeoutMs, untilStage: 1 } } },
+    { rollout: { passed: 1, drive: { timeoutMs, detach: true, untilStage: 1 } } },
     { silent: 'bcde' },
     'wait',
   ],

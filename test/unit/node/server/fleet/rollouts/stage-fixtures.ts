@@ -134,7 +134,7 @@ export function stageOf(given: Given = {}) {
   } as unknown as Stage['model'];
   let rollout: StagedRollout = {
     ...firstStage,
-    ...{ drivers: ['ann'], drive: { timeoutMs }, reservation: { limit: 1, canaries: [], stopped: [] } },
+    ...{ drivers: ['ann'], drive: { timeoutMs, detach: true }, reservation: { limit: 1, canaries: [], stopped: [] } },
     repeats: { hashes: [], message: '', failedOn: [...failedOn], reached: [] },
     ...given.rollout,
     ...{ stages: stages.map(({ length }) => length), stage: 0 },
