@@ -15,6 +15,7 @@
  */
 
 import type { ApiClient } from '../../messaging/clients/api/client.js';
+import { toQuorateError } from '../../messaging/wire/errors.js';
 import type { Position } from '../../messaging/wire/position.js';
 import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
@@ -88,6 +89,8 @@ export interface Write {
   reportRollout?(print: (json: object) => void, plan: WritePlan, ended: CompletedRollout): void | Promise<void>;
 }
 
+const outdatedPlansMax = 5;
+
 /** One run of a command that writes. */
 interface Run {
   readonly context: CommandContext;
@@ -109,6 +112,7 @@ export async function runWrite(
 ): Promise<ExitCode> {
   const run: Run = { context, session, given, warned: new Set() };
   let aborted: readonly UnfinishedRollout[] = [];
+  let outdated = 0;
   for (;;) {
     const hasAborted = aborted.length > 0;
     const write = await prepare(hasAborted, aborted);
@@ -119,7 +123,13 @@ export async function runWrite(
       return 0;
     }
     if (plan.continues === undefined) await announceAndConfirm(run, write, plan);
-    const outcome = await carryOut(run, write, plan);
+    const outcome = await carryOut(run, write, plan).catch((error: unknown) => {
+      const isOutdated = plan.staged?.replaces !== undefined && toQuorateError(error).code === 'version-mismatch';
+      if (!isOutdated || outdated === outdatedPlansMax) throw error;
+      outdated += 1;
+      context.out.note('The rollout that this change replaces has moved on, so the change is planned again.');
+      return 'outdated';
+    });
     if (outcome === 'done') return 0;
     aborted = plan.aborts ?? [];
   }
@@ -223,7 +233,7 @@ async function rollOut(
   context: CommandContext,
   state: RolloutState,
   { waitTimeoutMs, requestId, now }: RunSettings,
-  { staging, input }: Intent,
+  { staging, input, files }: Intent,
   { continues, staged }: WritePlan,
 ): Promise<CompletedRollout | null> {
   const { client } = state;
@@ -238,7 +248,7 @@ async function rollOut(
   }
   if (last !== null) return last;
   if (staged === undefined) return null;
-  const start = await prepareRollout(client, staged, requestId);
+  const start = await prepareRollout(client, { ...staged, plannedAt: files?.position }, requestId);
   context.signal.throwIfAborted();
   // If a signal arrives during the request, the rollout may have started, and must still be paused.
   const rollout = await delayingExit(start().then((started) => pausedIfInterrupted(context, client, started)));

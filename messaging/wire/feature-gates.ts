@@ -142,6 +142,10 @@ export const featureGates = {
     since: 16,
     summary: 'The leader drives every rollout to its end, unless an operator pauses it.',
   },
+  'rollout-inheritance': {
+    since: 16,
+    summary: 'A rollout can replace one that is moving, and takes over the writes that no canary has passed.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

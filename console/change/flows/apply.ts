@@ -82,7 +82,7 @@ async function prepareApply(
     intent: {
       writes: steps.map(writeOfStep),
       change: { steps: writes, before, after },
-      files: { held: held.entities, unchanged: unchangedEntities(whole, manifests), ...files },
+      files: { held: held.entities, position: held.position, unchanged: unchangedEntities(whole, manifests), ...files },
       described: configsOfFiles(view, manifests),
       ...identity,
       staging,

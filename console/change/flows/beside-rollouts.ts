@@ -94,9 +94,9 @@ function asFullyDelivered(comparison: RolloutComparison): RolloutComparison {
 }
 
 /**
- * Returns the stalled rollout that this `apply` replaces (rule 7). A stalled rollout is replaced if the files give its entities
- * other values. It is also replaced if it overlaps with the rest of the change, unless it is paused for an approval, which the
- * replacement would skip.
+ * Returns the rollout that this `apply` replaces (rule 7). A rollout is replaced if the files give its entities other values. It
+ * is also replaced if it overlaps with the rest of the change, unless it will end by itself soon, or is paused for an approval,
+ * which the replacement would skip.
  */
 async function replacedBy(
   { client }: RolloutState,
@@ -105,7 +105,9 @@ async function replacedBy(
 ) {
   const stalled = comparisons.filter(isReplaceable);
   const contradicted = stalled.find((each) => each.contradicted.length > 0);
-  const unapproved = stalled.filter(({ unfinished }) => !isPaused(unfinished.rollout));
+  const unapproved = stalled.filter(
+    ({ unfinished: { rollout, driven } }) => !isPaused(rollout) && (!driven || rollout.waiting),
+  );
   if (contradicted !== undefined || unapproved.length === 0) return contradicted;
   const rest = { steps: withoutDelivered(whole.plan, before, comparisons).writes, before };
   const routers = await allRouters(client);

@@ -5,6 +5,7 @@ import { multiplexerOf } from '../../../messaging/nats/requests/multiplexer.js';
 import { patchBetween } from '../../../messaging/rules/model/patch.js';
 import type { PendingWrite } from '../../../messaging/rules/rollout-policy/pending-writes.js';
 import type { QuorateError } from '../../../messaging/wire/errors.js';
+import type { Position } from '../../../messaging/wire/position.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import type { UnquotedText } from '../../model-files/unquoted.js';
 import type { FoundAccess } from '../../presentation/access.js';
@@ -39,6 +40,7 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   /** For files that describe the wanted state: the model with its staged data, and the entities that already match. */
   readonly files?: {
     readonly held: readonly Entity[];
+    readonly position: Position;
     readonly unchanged: readonly Entity[];
     /**
      * The comparison of the files with each unfinished rollout. The writes omit the changes that a rollout delivers, unless it

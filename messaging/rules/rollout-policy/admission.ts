@@ -25,7 +25,7 @@ export interface ProposedRollout {
   readonly plan: RolloutPlan;
   readonly bakeMs: number;
   readonly tolerate?: string;
-  /** The routers that run staged data of a rollout that this one replaces. They may all be in the first stage. */
+  /** The routers with staged or untried data of a rollout that this one replaces. They may all be in the first stage. */
   readonly holders?: readonly string[] | undefined;
 }
 
@@ -79,9 +79,9 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   }
   const reached = new Set(idsOf(stages.flat()));
   const stopping = new Set(idsOf(stages.flat().filter(({ stops }) => stops)));
-  const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter(
-    (id) => limited.has(id) && !holders.has(id),
-  );
+  // A first stage of holders is a test too, even if they keep the data that they have.
+  const first = stages.find((stage, at) => stage.length > 0 || rollout.plan.stages[at]?.some((id) => holders.has(id)));
+  const canaries = idsOf(first ?? []).filter((id) => limited.has(id) && !holders.has(id));
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
 }
 

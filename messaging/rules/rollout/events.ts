@@ -28,7 +28,7 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
   const event = (type: RolloutEvent['type'], text: string) => ({ type, message: `rollout of ${now.title} ${text}` });
   if (before?.id !== now.id) {
     const plan = `${plural(now.stages.length, 'stage')}, bake time ${formatDuration(now.bakeMs)}`;
-    const replacing = now.replaced === undefined ? '' : `; it replaces the stalled rollout of ${now.replaced.title}`;
+    const replacing = now.replaced === undefined ? '' : `; it replaces the rollout of ${now.replaced.title}`;
     return event('rollout.started', `started by ${now.startedBy}: ${plan}${replacing}`);
   }
   const isInterrupted = isMoving(before) && !isMoving(now) && now.state === 'running' && !now.halted;

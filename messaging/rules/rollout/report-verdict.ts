@@ -141,7 +141,7 @@ export function overlapError(
   return new QuorateError(
     'rollout-running',
     shared === undefined ? `a new rollout cannot start before ${what} has ended` : `${shared} is part of ${what}`,
-    `${waitRemedy} If it is paused, waits for a window or stands still, \`apply\` with other values replaces it, if the files name all its entities. In an emergency, \`--i-understand CLUSTER\` writes this change at once, and aborts a rollout whose entities get other values.`,
+    `${waitRemedy} \`apply\` with other values replaces it, if the files name all its entities. In an emergency, \`--i-understand CLUSTER\` writes this change at once, and aborts a rollout whose entities get other values.`,
   );
 }
 

@@ -299,6 +299,8 @@ export const apiVerbs = {
       /** Moves a rollout that this operator has advanced without `drive.detach` before the gate `rollout-pause`. */
       drives: z.boolean().default(false),
       details: z.boolean().default(false),
+      /** With `details`: returns `stalled` for a moving rollout too. */
+      mayReplace: z.boolean().optional(),
       /** Also returns the rollout policy. */
       policy: z.boolean().default(false),
     }),

@@ -75,10 +75,15 @@ export const rolloutStartSchema = z.object({
   /** Set if an operator knowingly repeats a change that has failed. */
   retry: z.boolean().optional(),
   /**
-   * The id of a stalled rollout whose place this one takes. The plan must write each config that has staged data, and
+   * The id of a rollout whose place this one takes. The plan must write each config that has staged data, and
    * have all routers with such data in its first stage, unless `stalled.allowsReturn` is set.
    */
   replaces: z.string().optional(),
+  /**
+   * The position of the model from which the plan was made. It is needed to replace a rollout that is moving. If the replaced
+   * rollout has written since, the start is refused with `version-mismatch`.
+   */
+  plannedAt: positionSchema.optional(),
   /** The leader then takes the rollout to its end. Without it, the rollout is paused before its first stage. */
   drive: driveSchema.omit({ detach: true }).optional(),
   plan: rolloutPlanSchema.optional(),
@@ -183,7 +188,16 @@ export const stagedRolloutSchema = z.object({
   healthyElsewhere: z.array(z.string()).optional(),
   /** Until the rollout ends: up to 1,000 routers that were online when it started. Those lost in a pause are only counted. */
   onlineAtStart: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
-  /** The stalled rollout whose place this one has taken, with the revision of its record at that time. */
+  /** Until the rollout ends: what it has taken over from the rollouts that it replaces. */
+  inherited: z
+    .object({
+      /** For each entity with untried data, as `KIND/ID`: the request id of the first write of such data. */
+      writes: z.record(z.string(), z.string()),
+      /** The routers that were ready when they got such a rollout's change, and had not passed with it. */
+      ready: z.array(z.string()),
+    })
+    .optional(),
+  /** The rollout whose place this one has taken, with the revision of its record at that time. */
   replaced: z.object({ id: z.string(), title: z.string(), revision: z.int(), halted: z.boolean() }).optional(),
   /** Before the first stage: the routers that are returning from the replaced rollout's data to the stable data. */
   returning: z.array(z.string()).optional(),
@@ -272,8 +286,12 @@ export const rolloutViewSchema = z.object({
       failures: z.array(failedChangeSchema),
       /** Whether routers with staged data may be in later stages. They then return to the stable data first. */
       allowsReturn: z.boolean().optional(),
+      /** The planned writes that a replacement inherits, by their indexes, each with the router that it concerns. */
+      untried: z.array(z.object({ router: z.string(), write: z.int() })).optional(),
     })
     .optional(),
+  /** If `rollout` is null because another rollout has replaced it: the title and the operator of that one. */
+  replacedBy: z.object({ title: z.string(), startedBy: z.string() }).optional(),
   /** Only with `policy`. */
   policy: policyViewSchema.optional(),
 });

@@ -285,6 +285,11 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);
     return (await lastChange(scene))?.message === 'Öffnet';
   },
+  'rollout-inheritance': async (scene) => {
+    await scene.run(`apply -f ${configFile(scene, 7)} --bake 1h --detach`);
+    await scene.run(`apply -f ${configFile(scene, 8)} --bake 1h --detach`);
+    return (await scene.api.request('rollout.get', {})).rollout?.inherited !== undefined;
+  },
   'rollout-pause': async ({ api }) => {
     const id = newRequestId();
     const write = { stage: 1, type: 'created', kind: 'service', id, patch: { name: id } } as const;

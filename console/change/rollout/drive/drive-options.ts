@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import type { StagedRollout, StageProgress } from '../../../../messaging/wire/schemas/stages.js';
+import type { RolloutView, StagedRollout, StageProgress } from '../../../../messaging/wire/schemas/stages.js';
 import type { ReportPolling } from './poll-reports.js';
 
 export type DriveEvent =
@@ -30,7 +30,13 @@ export interface DriveOptions extends ReportPolling, DriveSettings {
 /** How long a request is retried. That is enough for an election, and for the pause of a migration. */
 export const requestTimeoutMs = 60_000;
 
-export function endedElsewhereError(): QuorateError {
+export function endedElsewhereError(replacedBy?: RolloutView['replacedBy']): QuorateError {
+  if (replacedBy !== undefined)
+    return new QuorateError(
+      'rollout-failed',
+      `the rollout of ${replacedBy.title} by ${replacedBy.startedBy} has replaced this one, with other values`,
+      'Follow that rollout with `quorate rollout status --watch`.',
+    );
   return new QuorateError(
     'rollout-failed',
     'the rollout is no longer in the model: a restore or another operator has ended it',

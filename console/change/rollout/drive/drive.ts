@@ -71,13 +71,13 @@ export async function followLeader(
     let wasBaking = false;
     known = await pollReports<StagedRollout>(
       async () => {
-        const { rollout, progress, driven } = await client.request(
+        const { rollout, progress, driven, replacedBy } = await client.request(
           'rollout.get',
           { id: begun.id },
           { signal, timeoutMs: requestTimeoutMs },
         );
         signal.throwIfAborted();
-        if (rollout?.id !== begun.id) throw endedElsewhereError();
+        if (rollout?.id !== begun.id) throw endedElsewhereError(replacedBy);
         refuseHalted(rollout);
         isOver = !driven || isPaused(rollout) || rollout.waiting !== undefined;
         const events = eventsBetween(known, rollout);

@@ -20,7 +20,10 @@ import type { StagePlan } from '../plan/stage-plan.js';
 import type { DriveSettings } from './drive-options.js';
 
 interface PlannedRollout
-  extends Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'undoes'>,
+  extends Pick<
+      ApiParams<'rollout.start'>,
+      'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'plannedAt' | 'undoes'
+    >,
     Pick<DriveSettings, 'timeoutMs' | 'untilStage'> {
   readonly steps: readonly Step[];
   readonly planned: StagePlan;
@@ -32,7 +35,17 @@ export async function prepareRollout(
   planned: PlannedRollout,
   requestId?: string,
 ): Promise<() => Promise<StagedRollout>> {
-  const { input, bakeMs, tolerate, retry, replaces, undoes, timeoutMs = stageTimeoutDefaultMs, untilStage } = planned;
+  const {
+    input,
+    bakeMs,
+    tolerate,
+    retry,
+    replaces,
+    plannedAt,
+    undoes,
+    timeoutMs = stageTimeoutDefaultMs,
+    untilStage,
+  } = planned;
   const { steps, plan } = await writeWindowsFirst(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
@@ -44,7 +57,7 @@ export async function prepareRollout(
   await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
   const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
   const drive = { timeoutMs, untilStage };
-  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, undoes, drive };
+  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, plannedAt, undoes, drive };
   return () => client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
 }
 

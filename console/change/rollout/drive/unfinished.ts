@@ -23,7 +23,7 @@ export async function unfinishedRollouts(client: ApiClient, leader: NodeStatus):
   const all: UnfinishedRollout[] = [];
   for (const { id } of rolloutsOf(leader)) {
     const writes = await plannedWrites(client, id);
-    const { rollout, details, ...view } = await client.request('rollout.get', { id, details: true });
+    const { rollout, details, ...view } = await client.request('rollout.get', { id, details: true, mayReplace: true });
     if (rollout !== null && details !== undefined && writes !== undefined)
       all.push({ ...view, rollout, details, writes });
   }

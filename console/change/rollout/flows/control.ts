@@ -154,7 +154,7 @@ export async function watchRollout(
     const view = await (followed
       ? client.request('rollout.get', { id: followed.id, details: true }, { timeoutMs: requestTimeoutMs })
       : chosenRollout(client, name));
-    if (followed !== undefined && view.rollout?.id !== followed.id) throw endedElsewhereError();
+    if (followed !== undefined && view.rollout?.id !== followed.id) throw endedElsewhereError(view.replacedBy);
     followed = view.rollout ?? undefined;
     const isWaiting = isShownAsPaused(view) && view.progress?.state !== 'failed';
     return {

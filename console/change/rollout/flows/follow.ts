@@ -168,7 +168,7 @@ export async function followUndo(
   for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
   if (replaced !== undefined)
     out.warn(
-      `if the replaced rollout of ${clean(replaced.title)} changed routers or their own configs, that stays; to take it back, apply the earlier files`,
+      `if the replaced rollout of ${clean(replaced.title)} changed routers or their own configs, and had passed with that or stood still, that stays; to take it back, apply the earlier files`,
     );
   if (position === null) return { text: 'Nothing had been written.', routers: null, isConfirmed: true };
   const following = followWrite(client, {

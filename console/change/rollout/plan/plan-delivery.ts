@@ -105,7 +105,7 @@ export interface StagedWrite extends Staging {
   readonly planned: StagePlan;
   readonly input: string;
   readonly retry: boolean;
-  /** The id of the stalled rollout that this write replaces. */
+  /** The id of the rollout that this write replaces. */
   readonly replaces?: string | undefined;
   /** When each stage can begin, if any has to wait for a window. */
   readonly beginsAt?: readonly number[] | undefined;
@@ -174,7 +174,8 @@ export async function planDelivery(
   if (slip !== null) return refused(slip);
   const failures = replacement?.failures ?? (await readFailures(state));
   try {
-    const attempt = { ...input, failures, holders: replacement?.holders };
+    const holders = replacement && [...replacement.holders, ...replacement.inherited.map(({ router }) => router)];
+    const attempt = { ...input, failures, holders };
     const planned = planWithReturn(attempt) ?? planWithinPolicy(attempt);
     if (planned === null && replaced) throw overlapError(replaced.rollout);
     if (planned !== null) {

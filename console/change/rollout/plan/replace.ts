@@ -1,4 +1,4 @@
-/** Prepares an `apply` that takes the place of a stalled rollout, as a new revision does in Kubernetes. Pure. */
+/** Prepares an `apply` that takes the place of an unfinished rollout, as a new revision does in Kubernetes. Pure. */
 
 import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
@@ -24,7 +24,7 @@ const survivesUndoSince = 12;
  * @param change planned without the staged data that `held` has
  */
 export function asReplacement(
-  { rollout, details, stalled }: UnfinishedRollout,
+  { rollout, details, stalled, writes }: UnfinishedRollout,
   change: Change,
   held: readonly Entity[],
 ): Change | null {
@@ -39,7 +39,12 @@ export function asReplacement(
     routers.has(id),
   );
   const reached = details.stages.slice(0, rollout.stage).flat();
+  const versions = new Map(entities.map((entity) => [entityKey(entity), entity.version]));
+  const inherited = (stalled.untried ?? []).flatMap(({ router, write: at }) =>
+    writes.slice(at, at + 1).map((write) => ({ router, write, version: versions.get(entityKey(write)) })),
+  );
   const replacement = {
+    inherited,
     replaces: rollout.id,
     reached,
     holders,
@@ -63,7 +68,12 @@ function getsUntriedData({ before, after }: Change, held: readonly Entity[]): (r
  * @param limit the size of the policy's first stage
  */
 export function shouldReturn(
-  { allowsReturn, holders, untried, wereUnhealthy }: Omit<Replacement, 'replaces' | 'reached' | 'failures'>,
+  {
+    allowsReturn,
+    holders,
+    untried,
+    wereUnhealthy,
+  }: Pick<Replacement, 'allowsReturn' | 'holders' | 'untried' | 'wereUnhealthy'>,
   routers: readonly Pick<RouterView, 'id' | 'protocolVersion' | 'applied'>[],
   limit: number,
 ): boolean {
@@ -113,7 +123,13 @@ export function replacementWarnings(
   { rollout, progress, details }: UnfinishedRollout,
   planned: StagePlan | undefined,
 ): readonly string[] {
-  const cause = rollout.halted ? 'stands still' : isMoving(rollout) ? 'waits for a window' : 'is paused';
+  const cause = rollout.halted
+    ? 'stands still'
+    : !isMoving(rollout)
+      ? 'is paused'
+      : rollout.waiting
+        ? 'waits for a window'
+        : 'is moving';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'
     : 'its routers go first, and keep its data';

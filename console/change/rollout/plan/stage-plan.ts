@@ -11,6 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../../messaging/contents/stored-plan.js';
+import { type InheritedWrite, withInheritance } from '../../../../messaging/rules/rollout/inheritance.js';
 import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../../messaging/rules/rollout/reports.js';
 import { inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
@@ -39,7 +40,7 @@ import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
 import { noCanaryRemedy, noStagesFlags, tooManyStoppedError } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
-/** The stalled rollout that a change replaces. */
+/** The rollout that a change replaces. */
 export interface Replacement {
   readonly replaces: string;
   /** The routers that received the stalled change. The holders are those that still run its staged data. */
@@ -52,6 +53,7 @@ export interface Replacement {
   /** Whether the leader would return holders to the stable data. */
   readonly allowsReturn: boolean;
   readonly failures: readonly FailedChange[];
+  readonly inherited: readonly InheritedWrite[];
 }
 
 export interface StageInput extends FleetChange {
@@ -157,9 +159,10 @@ export function planStages(given: StageInput): StagePlan | null {
     losers.filter((id) => !targets.has(id)),
     cutOff,
   );
-  const stages = withFirst(new Set(input.returnsHolders ? [] : input.replacement?.holders), ordered);
-  const writes = assignStages(placed, stages);
-  const plan = { stages, writes };
+  const own = withFirst(firstOfReplacement(ordered, input), ordered);
+  const { inherited = [], holders = [] } = input.replacement ?? {};
+  const plan = withInheritance({ stages: own, writes: assignStages(placed, own) }, inherited, holders);
+  const { stages } = plan;
   const remedy = `${largePlanRemedy} To give the change to all routers at once, add ${withoutStages}.`;
   refuseLargePlan(jsonBytes(plan), planBytesMax, remedy);
   const early = new Set(stages.slice(0, -1).flat());
@@ -192,6 +195,23 @@ function refuseUncheckedStage(
   if (!hasOnlyUnchecked(own)) return;
   const otherWays = `Or let the first stage select a router with a check. ${atOnce}`;
   throw uncheckedError(`no router of the stage ${selector} can confirm this change`, own, otherWays);
+}
+
+/** Rule 7: the routers that go first because they have data of the replaced rollout. */
+function firstOfReplacement(stages: readonly (readonly string[])[], input: StageInput): ReadonlySet<string> {
+  const { holders = [], inherited = [] } = input.replacement ?? {};
+  const [first = []] = stages;
+  const exposed = new Set(inherited.map(({ router }) => router));
+  const canaries = stages
+    .flat()
+    .filter((id) => exposed.has(id))
+    .slice(0, first.length);
+  const staying = !input.returnsHolders
+    ? holders
+    : canaries.length > 0
+      ? first.filter((id) => holders.includes(id))
+      : [];
+  return new Set([...staying, ...canaries]);
 }
 
 function holdersIn(stages: RolloutPlan['stages'], { holders, untried }: Replacement) {

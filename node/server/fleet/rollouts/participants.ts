@@ -25,11 +25,12 @@ export interface Participant {
   readonly stage: number;
   /** True if the router is not in the plan, and has come to use a changed config since. */
   readonly isNew: boolean;
-  /** The configs of which it gets new data. `isStaged`: through `spec.next`. */
+  /** The configs of which it gets new data. `isStaged`: through `spec.next`. `isInherited`: from a replaced rollout. */
   readonly configs: readonly {
     readonly config: string;
     readonly type: string;
     readonly isStaged: boolean;
+    readonly isInherited?: boolean;
     readonly allowsUnchecked?: boolean;
     readonly subjects: string[];
   }[];
@@ -106,11 +107,13 @@ export function earlyWith({ stage, early = [] }: StagedRollout, added: readonly 
   return [...early.filter((joined) => joined !== before), { stage, routers, writes, latest: added.length }];
 }
 
-/** Reads entities as they were before the rollout. They come from the history, so a new leader finds the same. */
+/** Reads entities as they were before the rollout, and before the writes that it has inherited. They come from the history, so a new leader finds the same. */
 export function originalsIn({ rollout, plan, model }: Stage): (kind: string, id: string) => Entity | undefined {
   const planned = writesByEntity(plan);
   return (kind, id) => {
-    const outcomes = planned(kind, id).map(({ at }) => model.outcomeOf(nthRequestId(rollout.id, at + 1)));
+    const own = planned(kind, id).map(({ at }) => nthRequestId(rollout.id, at + 1));
+    const inherited = rollout.inherited?.writes[entityKey({ kind, id })] ?? [];
+    const outcomes = [inherited, own].flat().map((requestId) => model.outcomeOf(requestId));
     const done = outcomes.find((each) => each !== undefined && each.type !== 'refused');
     if (done === undefined) return model.get(kind, id);
     const content = contentBefore(done);
@@ -133,6 +136,7 @@ function changesIn(stage: Stage) {
   const stagedFor = stagedRoutersIn(stage);
   const typesOf = (ids: readonly string[], read = model.get) =>
     ids.flatMap((id) => read('config', id) ?? []).map(typeOfConfig);
+  const isInherited = (kind: string, id: string) => rollout.inherited?.writes[entityKey({ kind, id })] !== undefined;
   // The tags of a shared config are written with the last stage, but take effect from the first stage.
   const unchecked = new Map<string, boolean>();
   const isUncheckedAllowed = (id: string): boolean =>
@@ -163,6 +167,7 @@ function changesIn(stage: Stage) {
           config: id,
           type,
           isStaged: stagedFor.get(id)?.has(router) === true,
+          ...((isInherited('config', id) || isInherited('router', router)) && { isInherited: true }),
           allowsUnchecked: isUncheckedAllowed(id),
         })),
       ),

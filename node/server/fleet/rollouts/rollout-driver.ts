@@ -35,7 +35,7 @@ import type { Neighbours } from './neighbours.js';
 import { type JudgedStage, judgedAgainInMs, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import { allowsReturn, failuresOfStalled, laterHoldersIn } from './replacement.js';
+import { allowsReturn, failuresOfStalled, laterHoldersIn, untriedWritesOf } from './replacement.js';
 import { RollCall } from './roll-call.js';
 import type { RolloutStore } from './rollout-store.js';
 import { lookEveryMs } from './rollout-timer.js';
@@ -173,21 +173,27 @@ export class RolloutDriver {
     });
   }
 
-  async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
+  async view(leading: LeaderContext, params: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
+    const { drives, details, mayReplace = false } = params;
     const isDriver = drives && this.#store.find(this.id)?.drivers?.includes(leading.by) === true;
     if (isDriver) await this.#queue.run(() => this.#driveForPoll(leading));
     const rollout = this.#store.find(this.id) ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
     if (isDriver) refuseHalted(rollout);
     const { stages, writes } = this.#store.planOf(rollout);
-    const stalled = details ? this.stalled() : undefined;
+    const stalled = details ? this.replaceable(mayReplace) : undefined;
     return {
       rollout,
       driven: this.isDriven(rollout),
       progress: await this.#progressOf(leading, rollout, details),
       ...(details && { details: { stages, entities: writes.map(entityKey) } }),
       ...(stalled && {
-        stalled: { failures: this.failuresOf(stalled, leading), allowsReturn: allowsReturn(rollout) },
+        stalled: {
+          failures: this.failuresOf(stalled, leading),
+          allowsReturn: allowsReturn(rollout),
+          ...(mayReplace &&
+            this.inherits && { untried: untriedWritesOf(stalled).map(({ router, at }) => ({ router, write: at })) }),
+        },
       }),
     };
   }
@@ -236,11 +242,19 @@ export class RolloutDriver {
     return judgedAgainInMs(rollout, this.#last?.judged?.progress, { sinceStepMs, at: this.#clock.now() });
   }
 
-  /** The rollout, if another may replace it. */
-  stalled(): Stage | undefined {
+  get inherits(): boolean {
+    return isGateRaised(this.#storage.model, 'rollout-inheritance');
+  }
+
+  /**
+   * The rollout, if another may replace it.
+   * @param evenIfMoving for a client that says from which position it has planned
+   */
+  replaceable(evenIfMoving: boolean): Stage | undefined {
     const rollout = this.#store.find(this.id);
     if (rollout?.state !== 'running') return undefined;
-    if (this.isDriven(rollout) && !isPaused(rollout) && rollout.waiting === undefined) return undefined;
+    const hasStalled = !this.isDriven(rollout) || isPaused(rollout) || rollout.waiting !== undefined;
+    if (!hasStalled && !(evenIfMoving && this.inherits)) return undefined;
     return { rollout, plan: this.#store.planOf(rollout), model: this.#storage.model };
   }
 
@@ -420,6 +434,7 @@ export class RolloutDriver {
         returning: undefined,
         heldBy: undefined,
         pausedBy: undefined,
+        inherited: undefined,
         waiting: undefined,
         healthyElsewhere: undefined,
         programFaults: undefined,
@@ -540,7 +555,8 @@ export class RolloutDriver {
   #conditionsWith(leading: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
     const plan = this.#store.planOf(rollout);
     const planned = plan.stages.flat();
-    const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
+    const isFirst = rollout.stage <= 1 && !rollout.passed;
+    const exposed = isFirst ? [...exposedTo(rollout.repeats), ...(rollout.inherited?.ready ?? [])] : [];
     return conditionsWith(rollout, { planned, joining }, this.#judge.reportsOn(leading, rollout, plan), exposed);
   }
 

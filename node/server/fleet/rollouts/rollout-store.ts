@@ -3,7 +3,7 @@
 import { rolloutEventOf } from '../../../../messaging/rules/rollout/events.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { revertIdOf } from '../../../../messaging/wire/identifiers.js';
-import type { Position } from '../../../../messaging/wire/position.js';
+import { comparable, type Position } from '../../../../messaging/wire/position.js';
 import type { RolloutPlan, StagedRollout, StoredPlan } from '../../../../messaging/wire/schemas/stages.js';
 import { unlessPaused } from '../../../member/callers/pause.js';
 import { propose, refusalOf, requireMeta } from '../../../member/callers/requests.js';
@@ -91,6 +91,16 @@ export class RolloutStore {
   async refuseUsedId(id: string): Promise<void> {
     if (((await this.#lastRow(id)) ?? (await this.#lastRow(revertIdOf(id)))) === undefined) return;
     throw new QuorateError('invalid-request', `an earlier change has the id ${id}`, 'Give each rollout a new id.');
+  }
+
+  /** @throws QuorateError `version-mismatch` if the rollout or its undo has changed the model after this position */
+  async refuseWritesSince(id: string, position: Position): Promise<void> {
+    const writes = [await this.lastWrite(id), await this.lastWrite(revertIdOf(id))];
+    if (writes.every((last) => last === null || !comparable(last, position) || last.index <= position.index)) return;
+    throw new QuorateError(
+      'version-mismatch',
+      'the rollout that this one replaces has moved on since the plan was made',
+    );
   }
 
   async lastWriteAt(writer: string): Promise<number | undefined> {

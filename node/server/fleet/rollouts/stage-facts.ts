@@ -312,11 +312,11 @@ function checkedVerdict(
 }
 
 /**
- * Derives a router's verdict from its staged configs. A replacement does not rewrite data that its routers already have, so
- * their reports about that data refer to an earlier write.
+ * Derives a router's verdict from its staged and inherited configs. A replacement gives its routers data that they may already
+ * have, so their reports about that data can refer to an earlier write.
  */
 function verdictOnStagedData(configs: Participant['configs'], applied: Progress['applied']): RouterVerdict | undefined {
-  const staged = configs.filter(({ isStaged }) => isStaged);
+  const staged = configs.filter(({ isStaged, isInherited }) => isStaged || isInherited);
   const wait = staged.flatMap(({ type }) => programOf(applied, type)?.waiting ?? []);
   if (wait[0] !== undefined)
     return { state: 'waiting', until: wait[0].until, types: wait.flatMap(({ types }) => types) };

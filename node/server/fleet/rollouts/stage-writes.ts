@@ -5,6 +5,7 @@
 
 import { grantsAccess } from '../../../../messaging/rules/registers/key-register.js';
 import { keyTags, revokedTag } from '../../../../messaging/rules/registers/revocation.js';
+import { inheritedFieldOf } from '../../../../messaging/rules/rollout/inheritance.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { automaticIdOf, nthRequestId, revertIdOf } from '../../../../messaging/wire/identifiers.js';
@@ -17,7 +18,7 @@ import {
 } from '../../../../messaging/wire/kinds/config.js';
 import { isJsonMap } from '../../../../messaging/wire/kinds/document.js';
 import { withoutField } from '../../../../messaging/wire/kinds/kind.js';
-import { patchFor, setsOnly } from '../../../../messaging/wire/model/changed-configs.js';
+import { changedConfigsBetween, patchFor, setsOnly } from '../../../../messaging/wire/model/changed-configs.js';
 import { canonicalJson } from '../../../../messaging/wire/model/entity-hash.js';
 import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
@@ -29,6 +30,7 @@ import {
 } from '../../../../messaging/wire/schemas/stages.js';
 import { commandIdOf } from '../../../model/entity-history.js';
 import {
+  contentBefore,
   type EntityCommand,
   type ModelStore,
   prepareCreate,
@@ -44,6 +46,7 @@ import { partOfStamp } from '../../changes/entity-writes.js';
 import { changesBack, firstOf, matching } from '../../changes/past-changes.js';
 import { needsSchemaCheck, type SchemaChecks } from '../../changes/schema-checks.js';
 import { planUndo } from '../../changes/undo.js';
+import { originalsIn } from './participants.js';
 
 export interface StageWriteDeps {
   readonly model: ModelStore;
@@ -70,11 +73,10 @@ function endingStages(command: EntityCommand): EntityCommand {
   return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
 }
 
-/** Removes the window from a write of the rollout's undo, because other changes may be waiting for that window. */
-function keepingWindow(command: EntityCommand): EntityCommand | [] {
-  if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec?.['window'] === undefined)
-    return command;
-  const patch = { ...command.patch, spec: withoutField(command.patch.spec, 'window') };
+/** Removes a field of the spec from an update, and drops the update if nothing else is left. */
+function without(command: EntityCommand, field: string): EntityCommand | [] {
+  if (command.type !== 'update' || command.patch.spec?.[field] === undefined) return command;
+  const patch = { ...command.patch, spec: withoutField(command.patch.spec, field) };
   return setsOnly(patch) ? [] : { ...command, patch };
 }
 
@@ -136,6 +138,7 @@ export class StageWrites {
       if (isRetryable(error)) throw error;
       kept.push(toQuorateError(error).message);
     };
+    for (const command of this.#inheritedInverses(keep)) await this.#writeAll([command]).catch(keep);
     // Routers leave a config before it returns to its old data.
     const assigned = new Set([...this.#assignments().values()].flatMap((each) => configIdsOf(each)));
     const isLate = (each: EntityCommand) =>
@@ -163,6 +166,45 @@ export class StageWrites {
       if (kind === 'config' && model.get('config', id)?.spec['next'] !== undefined)
         await write(this.#setNext(id, null, at));
     return kept.slice(0, keptListedMax);
+  }
+
+  #isInherited(entity: Pick<Entity, 'kind' | 'id'>): boolean {
+    return this.#rollout.inherited?.writes[entityKey(entity)] !== undefined;
+  }
+
+  /** The writes that give routers back what they had before the rollouts that this one has replaced. */
+  #inheritedInverses(keep: (error: unknown) => void): readonly EntityCommand[] {
+    const { model } = this.#deps;
+    const originalOf = originalsIn({ rollout: this.#rollout, plan: this.#plan, model });
+    const typesOf = (ids: readonly string[] = []) =>
+      ids.flatMap((id) => model.get('config', id) ?? []).map(typeOfConfig);
+    return this.#plan.writes.flatMap((planned, at): EntityCommand | [] => {
+      const { kind, id } = planned;
+      const [requestId, held] = [this.#rollout.inherited?.writes[entityKey(planned)], model.get(kind, id)];
+      if (requestId === undefined || held === undefined) return [];
+      const row = model.outcomeOf(requestId);
+      if (row === undefined || row.type === 'refused' || contentBefore(row) === undefined) {
+        keep(new QuorateError('not-found', `the history no longer has the change of the ${kind} ${id}`));
+        return [];
+      }
+      const original: Pick<Entity, 'spec'> = originalOf(kind, id) ?? { spec: {} };
+      const field = inheritedFieldOf(planned);
+      // Other rollouts may have changed the router's references of other types.
+      const own = typesOf([...changedConfigsBetween(original, row.entity), ...(planned.changedConfigs ?? [])]);
+      const changedConfigs = changedConfigsBetween(original, held).filter((each) =>
+        own.includes(typesOf([each])[0] ?? ''),
+      );
+      const patch = { spec: { [field]: original.spec[field] ?? null } };
+      return {
+        type: 'update',
+        ...this.#extraStamp(2, at),
+        kind,
+        id,
+        version: null,
+        patch,
+        ...(kind === 'router' && { changedConfigs }),
+      };
+    });
   }
 
   #hasKeys({ id, tags }: Entity): boolean {
@@ -195,10 +237,14 @@ export class StageWrites {
     const covered = new Set(commands.map((command) => entityKey(subjectOf(command))));
     for (const obstacle of plan.obstacles)
       if (!covered.has(entityKey(obstacle)) && !this.#isRetired(obstacle)) keep(QuorateError.fromWire(obstacle.error));
-    // The staged data of a rollout that this one has replaced must not return.
+    // The window stays, because other changes may be waiting for it. Neither the inherited nor the staged data of a rollout that
+    // this one has replaced may return.
     return commands
       .filter((command) => !this.#isRetired(subjectOf(command)))
-      .flatMap(keepingWindow)
+      .flatMap((command) => without(command, 'window'))
+      .flatMap((command) =>
+        this.#isInherited(subjectOf(command)) ? without(command, inheritedFieldOf(subjectOf(command))) : command,
+      )
       .map((command) => (subjectOf(command).spec?.['next'] == null ? command : endingStages(command)));
   }
 
@@ -298,11 +344,14 @@ export class StageWrites {
     await Promise.all(commands.map(write));
   }
 
-  /** Each stage, and each addition to one, has its own range of request numbers after the planned writes. */
   #setNext(id: string, next: NextData | null, at: number): EntityCommand {
+    return { type: 'update', ...this.#extraStamp(1, at), kind: 'config', id, version: null, patch: { spec: { next } } };
+  }
+
+  /** Each stage, and each addition to one, has its own range of request numbers after the planned writes. An undo uses two. */
+  #extraStamp(range: 1 | 2, at: number): Stamp {
     const { stage, early } = this.#rollout;
-    const stamp = this.#stamp((stage + earlyRouters({ early }).length + 1) * this.#plan.writes.length + at + 1);
-    return { type: 'update', ...stamp, kind: 'config', id, version: null, patch: { spec: { next } } };
+    return this.#stamp((stage + earlyRouters({ early }).length + range) * this.#plan.writes.length + at + 1);
   }
 
   async #writeAll(commands: readonly EntityCommand[]): Promise<void> {

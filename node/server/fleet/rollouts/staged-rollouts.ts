@@ -23,7 +23,7 @@ import { endedRollouts, failedChanges, type ModelStore, policyOf } from '../../.
 import type { EventPublisher } from '../../publish/events.js';
 import { watchedByReplacement } from './cut-off.js';
 import { Neighbours } from './neighbours.js';
-import { replacementOf } from './replacement.js';
+import { replacementOf, skippedCanaryError } from './replacement.js';
 import { type LeaderContext, RolloutDriver } from './rollout-driver.js';
 import { RolloutStore } from './rollout-store.js';
 import type { Job } from './rollout-timer.js';
@@ -111,16 +111,24 @@ export class StagedRollouts {
 
   async #admit(
     leading: LeaderContext,
-    { plan, retry, replaces, drive, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
+    { plan: asked, retry, replaces, plannedAt, drive, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
     storedPlan: StoredPlan | undefined,
   ): Promise<StagedRollout> {
     const found = this.#store.find(given.id);
     if (found !== undefined) return found;
     await this.#store.refuseUsedId(given.id);
     const former = this.#driverOf(replaces ?? given.id);
-    const stalled = former.stalled();
+    if (replaces !== undefined && plannedAt !== undefined) await this.#store.refuseWritesSince(replaces, plannedAt);
+    const stalled = former.replaceable(plannedAt !== undefined);
+    const {
+      plan = asked,
+      replaced,
+      inherited,
+      holders,
+    } = stalled ? replacementOf(stalled, asked, former.inherits) : {};
+    // The leader cannot edit a stored plan.
+    if (plan !== asked && storedPlan !== undefined) throw skippedCanaryError();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
-    const { replaced, holders } = stalled ? replacementOf(stalled, plan) : {};
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
     const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
     const onlineAtStart =
@@ -139,6 +147,7 @@ export class StagedRollouts {
         now: leading.isNow || undefined,
         onlineAtStart,
         replaced,
+        inherited,
         startedBy,
         startedAt,
         stages,
@@ -175,8 +184,11 @@ export class StagedRollouts {
       )?.id ?? '';
     const view = await this.#driverOf(id).view(leading, params);
     const { rollout } = view;
-    if (rollout === null) return view;
     const all = this.#store.unfinished();
+    if (rollout === null) {
+      const successor = [...all, ...endedRollouts(model)].find(({ replaced }) => replaced && replaced.id === given);
+      return { ...view, ...(successor && { replacedBy: { title: successor.title, startedBy: successor.startedBy } }) };
+    }
     const waiting = this.#neighbours.windowsAwaitedBy(rollout);
     const name = all.length > 1 || waiting ? nameAmong(rollout, all) : undefined;
     // A command that polls with `drives` would stop following a rollout that has both `detach` and `heldBy`.
