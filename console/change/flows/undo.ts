@@ -33,6 +33,7 @@ import { rolloutNotices, runWrite, type Write } from '../index.js';
 import type { WaitSettings } from '../rollout/flows/wait.js';
 import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { planJson, stageLines } from '../rollout/plan/plan-text.js';
+import { noStagesFlags } from '../rollout/plan/refusal-text.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { ownRollout, type WritePlan } from '../write/plan.js';
 import { isRolloutLock, readUndoPlan, undoIntent } from '../write/undo-intent.js';
@@ -74,9 +75,11 @@ async function prepareUndo(
   await loadUndoFiles(client, asked);
   const state = await readRolloutState(client, given);
   const plan = state.isOverride && state.unfinished.length > 0 && !hasAborted ? withoutRolloutLocks(asked) : asked;
+  const emergencyLine = `  In an emergency, ${noStagesFlags(state.policy)} reaches all routers at once, and \`--now\` ignores their windows.`;
   const linesOf = (writePlan: WritePlan) => [
     ...planLines(context, plan, writePlan.staged !== undefined),
     ...stageLines(writePlan),
+    ...(writePlan.staged ? [emergencyLine] : []),
     ...rolloutNotices(writePlan),
   ];
   const preview = (writePlan: WritePlan): void =>

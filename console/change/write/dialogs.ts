@@ -139,7 +139,7 @@ function stepOf(trial: TrialModel, rules: EntityRules, write: EntityWrite): Step
 
 export type CheckedUndo = ApiResult<'model.plan-undo'> &
   Pick<Reach, 'warnings' | 'forbidden'> & {
-    /** Whether the command line would roll this undo out. */
+    /** Whether the command line would roll this undo out, or refuse it because the default stages cannot be planned. */
     readonly hasStages?: boolean;
   };
 
@@ -148,20 +148,18 @@ const retry = true;
 
 /** Adds the warnings about an undo. The leader has already said whether its policy allows one without stages. */
 export async function checkUndo(
-  { client, author, signal }: Planning,
+  { client, author, signal, defaultStages }: Planning,
   target: UndoTarget,
   plan: CheckedUndo,
 ): Promise<CheckedUndo> {
   if (!plan.mayRun) return plan;
   const state = await readRolloutState(client);
-  const { refusal, warnings, staged } = await planWrite(
-    state,
-    await undoIntent(state, target, plan, { flags: { retry }, signal }),
-    author,
-  );
+  const intent = await undoIntent(state, target, plan, { flags: { retry, defaultStages }, signal });
+  const { refusal, warnings, staged } = await planWrite(state, intent, author);
   if (refusal?.code === 'access-denied') throw refusal;
   const forbidden = refusal?.code === 'policy-violation' ? forbiddenBy(refusal) : undefined;
-  return { ...plan, warnings, forbidden, hasStages: staged !== undefined };
+  const isRefusedByDefault = intent.staging?.isImplied === true && refusal?.code === 'check-failed';
+  return { ...plan, warnings, forbidden, hasStages: staged !== undefined || isRefusedByDefault };
 }
 
 export type StagedEdit =

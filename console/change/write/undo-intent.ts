@@ -43,11 +43,9 @@ export async function undoIntent(
   state: RolloutState,
   target: UndoTarget,
   plan: ApiResult<'model.plan-undo'>,
-  { flags: given, signal, mayContinue }: Options,
+  { flags, signal, mayContinue }: Options,
 ): Promise<Intent> {
   const { client, policy, unfinished } = state;
-  // An undo must be quick, so it has no default stages. Only a policy or a flag gives it stages.
-  const flags = { ...given, defaultStages: null };
   const input = hash('sha256', `undo ${target.change} ${target.only === true}`).slice(0, 32);
   // The leader also knows of conflicts that are not among the listed steps.
   const locked = plan.obstacles.filter(isRolloutLock).map(entityKey);
@@ -62,10 +60,14 @@ export async function undoIntent(
     return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, policy) : null };
   const pageFrom = (writesFrom: number) =>
     client.request('model.plan-undo', { ...target, writes: true, writesFrom }, { requestId: flags.requestId, signal });
-  // The writes of a large undo are read only if it may get stages.
-  const mayStage = flags.stages != null || (plan.exceedsPolicy === true && policy !== null);
-  const writes = plan.writeCount !== undefined && mayStage ? await readWrites(plan.writeCount, pageFrom) : plan.writes;
-  const staging = stagingOf(flags, writes?.some(({ kind }) => kind === 'config' || kind === 'router') ? policy : null);
+  const concernsRouters = plan.counts.some(({ kind }) => kind === 'config' || kind === 'router');
+  // A policy allows most large undos at once, and their writes are then not read.
+  const needsWrites = policy === null ? concernsRouters : plan.exceedsPolicy === true;
+  const isUnread = plan.writeCount !== undefined && !needsWrites && flags.stages == null;
+  const staging =
+    concernsRouters && !isUnread ? stagingOf(flags, policy) : stagingOf({ ...flags, defaultStages: null });
+  const writes =
+    plan.writeCount !== undefined && staging !== null ? await readWrites(plan.writeCount, pageFrom) : plan.writes;
   if (staging === null) return { ...common, writes: writes ?? [] };
   if (writes === undefined)
     throw new QuorateError('check-failed', 'this undo is too large for a rollout', {

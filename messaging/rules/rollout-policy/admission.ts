@@ -13,7 +13,7 @@ import type { Admission, CurrentPolicy } from '../../wire/schemas/rollout-policy
 import type { RolloutPlan } from '../../wire/schemas/stages.js';
 import { ownValue } from '../model/patch.js';
 import type { AppliedReport } from '../rollout/programs.js';
-import { handlesType, ignoresSuccessor, namesText } from '../rollout/reports.js';
+import { handlesType, ignoresSuccessor, namesText, needsUndoFirst } from '../rollout/reports.js';
 import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
 import { type Models, targetsOf } from '../rollout/targets.js';
 import { limitedRouters, routersById } from './allowance.js';
@@ -25,6 +25,8 @@ export interface ProposedRollout {
   readonly plan: RolloutPlan;
   readonly bakeMs: number;
   readonly tolerate?: string;
+  /** Present for an undo. */
+  readonly undoes?: string | undefined;
   /** The routers with staged or untried data of a rollout that this one replaces. They may all be in the first stage. */
   readonly holders?: readonly string[] | undefined;
 }
@@ -53,10 +55,11 @@ export interface Reached extends Recipient {
  * Returns the part of the allowance that the rollout needs. `allowanceRefusal` decides whether that part is free.
  * @throws QuorateError `policy-violation`
  */
-export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Admission {
+export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, whole: Fleet): Admission {
   const { limit } = policy.allowance;
-  const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
+  const models = [whole.model, ...rollout.plan.stages.map((_, at) => modelInStage(whole.model, rollout.plan, at + 1))];
   const steps = models.slice(1).map((after, at) => ({ before: models[at] ?? [], after }));
+  const fleet = rollout.undoes !== undefined && steps[0] ? withoutUrgentRouters(whole, steps[0]) : whole;
   const limited = new Set(steps.flatMap(limitedRouters).filter(fleet.isInService));
   const stages = steps.map((step) => reachedBy(step, fleet));
   const hidden = repeatedWriteFault(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
@@ -83,6 +86,19 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const first = stages.find((stage, at) => stage.length > 0 || rollout.plan.stages[at]?.some((id) => holders.has(id)));
   const canaries = idsOf(first ?? []).filter((id) => limited.has(id) && !holders.has(id));
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
+}
+
+/** The unhealthy routers in the first stage of an undo count against no limit, and do not count as its canaries. */
+function withoutUrgentRouters(fleet: Fleet, firstStage: Models): Fleet {
+  const targets = targetsOf(firstStage);
+  const isUrgent = (id: string): boolean =>
+    fleet.isOnline(id) && !targets.stops(id) && needsUndoFirst(fleet.appliedOf?.(id), targets.changedTypesOf(id));
+  const urgent = new Set(targets.routers.filter(isUrgent));
+  return {
+    ...fleet,
+    isOnline: (id) => fleet.isOnline(id) && !urgent.has(id),
+    isInService: (id) => fleet.isInService(id) && !urgent.has(id),
+  };
 }
 
 /** The online routers that a change reaches, and the offline ones that count against the allowance. */

@@ -90,6 +90,15 @@ export function isTroubledIn(report: AppliedReport | undefined, types: readonly 
   return own.some(({ health, rejected }) => health?.healthy === false || rejected.length > 0);
 }
 
+/**
+ * Whether a router gets an undo with the first stage, beside the canary. That is so if a program of which the undo changes the
+ * data is unhealthy, because the router then has nothing to lose. For a program without a check, the router's health counts.
+ */
+export function needsUndoFirst(report: AppliedReport | undefined, changedTypes: readonly string[]): boolean {
+  const own = changedTypes.flatMap((type) => programOf(report, type) ?? []);
+  return own.some(({ check, health }) => (check === 'absent' ? report?.health : health)?.healthy === false);
+}
+
 /** Its program may run another revision than its files have, which a retry repairs. */
 export function isUnhealthyAgent(report: AppliedReport | undefined): boolean {
   return report?.isAgent === true && report.health?.healthy === false;

@@ -443,9 +443,10 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
       'dry-run': undoPlanSchema.extend({
         lostServices: lostServicesSchema.optional(),
         blockedBy: wireErrorSchema.optional(),
+        ...appliedFilesSchema.pick({ stages: true, unstaged: true }).shape,
       }),
     },
-    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#types), with `lostServices` if there are any. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#types), with `lostServices` if there are any, and with `stages` and `unstaged` as for `apply`. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
   },
   events: {
     schema: eventSchema,

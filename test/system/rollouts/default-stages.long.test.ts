@@ -49,12 +49,14 @@ test.serial('a harmful change reaches one router, by `apply` and by `model updat
   }
 });
 
-test.serial('a harmless change completes, and its undo is written at once', async (t) => {
+test.serial('a harmless change completes, and its undo has stages unless they are turned off', async (t) => {
   const file = fileOf('rollout: {bake: 50ms}');
   t.regex((await plain(`apply -f ${fleet(81)} --config ${file} --no-wait`)).stdout, /2 stages.*is complete/s);
   t.deepEqual([...world.ports.values()], [81, 81, 81]);
   const rollout = await lastRollout();
-  t.like(await plain(`model undo ${await world.lastChange()} --yes`), { code: 0 });
+  const undo = `model undo ${await world.lastChange()}`;
+  t.regex((await plain(`${undo} --dry-run`)).stdout, /2 stages.*In an emergency, `--stages none`.*`--now`/s);
+  t.like(await plain(`${undo} --yes --stages none`), { code: 0 });
   t.deepEqual([...world.ports.values()], [80, 80, 80], 'the undo has waited for the routers');
   t.is(await lastRollout(), rollout);
 });

@@ -12,7 +12,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../../messaging/contents/stored-plan.js';
 import { type InheritedWrite, withInheritance } from '../../../../messaging/rules/rollout/inheritance.js';
-import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../../messaging/rules/rollout/reports.js';
+import {
+  handlesType,
+  ignoresSuccessor,
+  ignoresType,
+  isTroubled,
+  needsUndoFirst,
+} from '../../../../messaging/rules/rollout/reports.js';
 import { inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
@@ -64,6 +70,8 @@ export interface StageInput extends FleetChange {
   /** Whether the holders of a replaced rollout's data keep their stages, instead of all going first. */
   readonly returnsHolders?: boolean;
   readonly repeated?: RepeatedChange | undefined;
+  /** Present for an undo: the position of the change that it takes back. */
+  readonly undoes?: string | undefined;
 }
 
 export interface StagePlan {
@@ -159,7 +167,10 @@ export function planStages(given: StageInput): StagePlan | null {
     losers.filter((id) => !targets.has(id)),
     cutOff,
   );
-  const own = withFirst(firstOfReplacement(ordered, input), ordered);
+  const isUrgent = (id: string) =>
+    input.undoes && canTakePart(id) && needsUndoFirst(appliedOf(id), targets.changedTypesOf(id));
+  const hurried = withFirst(new Set([...(ordered[0] ?? []), ...affected.filter(isUrgent)]), ordered);
+  const own = withFirst(firstOfReplacement(hurried, input), hurried);
   const { inherited = [], holders = [] } = input.replacement ?? {};
   const plan = withInheritance({ stages: own, writes: assignStages(placed, own) }, inherited, holders);
   const { stages } = plan;

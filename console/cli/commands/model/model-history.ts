@@ -222,7 +222,6 @@ export const modelUndoCommand = defineCommand({
     yes: yesSetting,
     requestId: requestIdSetting,
     ...stageSettings,
-    stages: { ...stageSettings.stages, defaultText: 'those of the rollout policy, else none' },
     ...waitSettings,
     ...clientSettings,
   },

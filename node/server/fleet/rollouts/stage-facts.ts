@@ -250,6 +250,9 @@ export function factsOf(
     return [...subjectsOf(readyConfigs), ...ruleSubjectsOf(participant, ready)];
   };
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
+  // The unhealthy routers in the first stage of an undo do not entitle it to more canaries.
+  const urgent = rollout.undoes ? (plan.stages[0] ?? []).filter((id) => conditionOf(id).wasUnhealthy).length : 0;
+  const firstSize = urgent > 0 ? Math.max(1, sizeOf(1) - urgent) : sizeOf(1);
   const untriedMax = reservation?.limit ?? Infinity;
   const reached = new Set(given.flatMap(({ id, state }) => (state.type === 'offline' ? [] : id)));
   const ahead = stage < plan.stages.length ? [...others.map(({ id }) => id), ...(rollout.healthyElsewhere ?? [])] : [];
@@ -275,8 +278,8 @@ export function factsOf(
     hasLostCanary: withdrawn.length > 0,
     followsHalt: rollout.replaced?.halted === true,
     isOverdue: watch.waitedMs(nowMs) >= (timeoutMs ?? Infinity),
-    firstSize: sizeOf(1),
-    roundSize: Math.min(sizeOf(1), sizeOf(stage), untriedMax),
+    firstSize,
+    roundSize: Math.min(firstSize, sizeOf(stage), untriedMax),
   };
 }
 
