@@ -235,8 +235,9 @@ export class RolloutDriver {
    */
   async attend(found: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<number> {
     if (found.state === 'running' && (found.drive === undefined || found.halted !== undefined)) return lookEveryMs;
-    const leading = leadingAs(found.endedBy ?? found.drivers?.[0] ?? found.startedBy);
-    await this.inTurn(leading, () => this.#drive(leading, isMoving));
+    const leadingFor = ({ endedBy, drivers, startedBy }: StagedRollout) => leadingAs(endedBy ?? drivers?.[0] ?? startedBy);
+    // Another operator may have resumed the rollout by the time of this turn.
+    await this.inTurn(leadingFor(found), () => this.#drive(leadingFor(this.#store.find(this.id) ?? found), isMoving));
     const sinceStepMs = this.#clock.monotonicMs() - (this.#last?.sinceMs ?? 0);
     const rollout = this.#store.find(this.id) ?? found;
     return judgedAgainInMs(rollout, this.#last?.judged?.progress, { sinceStepMs, at: this.#clock.now() });
