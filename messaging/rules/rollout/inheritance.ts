@@ -8,14 +8,15 @@
  */
 
 import { entityKey } from '../../wire/model/entity-key.js';
+import type { Entity } from '../../wire/schemas/model.js';
 import type { PlannedWrite, RolloutPlan } from '../../wire/schemas/stages.js';
 
 /** A write of the replaced rollout, which concerns only this router. */
 export interface InheritedWrite {
   readonly router: string;
-  readonly write: PlannedWrite;
-  /** The version that its entity has now. */
-  readonly version: number | undefined;
+  readonly write: Pick<PlannedWrite, 'changedConfigs'>;
+  /** Its entity, as the model has it now. The write may have other values, if it was inherited and is not made yet. */
+  readonly held: Entity;
 }
 
 /** The field through which a write gives a router new data. */
@@ -36,10 +37,11 @@ export function withInheritance(
   const writes = [...plan.writes];
   const placeOf = new Map(writes.map((write, at) => [entityKey(write), at]));
   let isChanged = plan !== given;
-  for (const { router, write, version } of inherited) {
-    const field = inheritedFieldOf(write);
-    const at = placeOf.get(entityKey(write)) ?? writes.length;
-    const { kind, id, changedConfigs } = write;
+  for (const { router, write, held } of inherited) {
+    const field = inheritedFieldOf(held);
+    const at = placeOf.get(entityKey(held)) ?? writes.length;
+    const { kind, id, version } = held;
+    const { changedConfigs } = write;
     const own: PlannedWrite = writes[at] ?? {
       stage: stageOf.get(router) ?? 1,
       type: 'updated',
@@ -49,7 +51,7 @@ export function withInheritance(
       patch: {},
     };
     if (own.type !== 'updated' || own.patch.spec?.[field] !== undefined) continue;
-    const patch = { ...own.patch, spec: { ...own.patch.spec, [field]: write.patch.spec?.[field] } };
+    const patch = { ...own.patch, spec: { ...own.patch.spec, [field]: held.spec[field] ?? null } };
     writes[at] = { ...own, patch, ...(changedConfigs && { changedConfigs }) };
     isChanged = true;
   }

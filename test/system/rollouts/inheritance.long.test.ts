@@ -83,6 +83,17 @@ test('a harmless replacement completes, and tells the command that followed the 
   t.regex((await earlier).stderr, /has replaced this one, with other values \(rollout-failed\)/);
 });
 
+test('a site keeps the values of the last files, although an earlier replacement had planned others', async (t) => {
+  const { commit, apply, ports } = await startSites(t);
+  await commit(sitesWith(81, 81, 81), '--stages 2');
+  await commit(sitesWith(82, 82, 82));
+  await apply(sitesWith(82, 81, 83), '--bake 100ms');
+  t.deepEqual(
+    ids.map((id) => ports.get(id)),
+    [82, 81, 83],
+  );
+});
+
 test('drawn commits that replace one another expose one site, and an abort takes them all back', async (t) => {
   const { quorate, view, commit, exposed, allAreStable } = await startSites(t);
   // A site gets new data in its own config, or another config. Each commit names all configs, and may reorder the stages.

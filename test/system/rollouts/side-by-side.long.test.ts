@@ -44,14 +44,20 @@ test.serial('a commit on top of a paused one ships only its own change, and the 
 });
 
 test.serial(
-  'other values replace a paused rollout, but a moving one refuses them, and a dry run only says so',
+  'other values replace a rollout, unless the files lack a part of it, and a dry run only says so',
   async (t) => {
     const world = await start(t);
     await world.apply(fleet(2, 1), '--until-stage 1');
     t.regex(await world.apply(fleet(3, 1), '--detach --bake 1h'), /replaces the rollout of config web.*is paused/s);
     await world.awaitRuns('web', '3 1 1');
-    for (const web of [1, 4]) await world.refused(`apply -f ${fleet(web, 2)} --applyset all`, /config web is part of/);
-    const dry = await world.quorate(`apply -f ${fleet(4, 2)} --applyset all --dry-run --json`);
+    for (const web of [1, 4])
+      t.regex(await world.apply(fleet(web, 2), '--dry-run'), /replaces the rollout of config web.*is moving/s);
+    const other = fileOf(
+      '{kind: config, name: other, spec: {type: web.v1, data: {text: "4"}}}',
+      ...['a', 'b', 'c'].map((id) => `{kind: router, name: ${id}, spec: {configs: [other, dns]}}`),
+    );
+    await world.refused(`apply -f ${other}`, /is part of the unfinished rollout/);
+    const dry = await world.quorate(`apply -f ${other} --dry-run --json`);
     t.is(dry.code, 0, dry.stderr);
     t.like(JSON.parse(dry.stdout), { blockedBy: { code: 'rollout-running' }, stages: [{ routers: ['a'] }] });
     await world.apply(fleet(4, 2), '--only dns.v1');

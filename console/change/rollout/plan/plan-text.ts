@@ -33,7 +33,7 @@ export function planLines(
     ...note(returning, 'first returned to the stable data; those that fail with it join the first stage'),
     ...note(
       untried,
-      `the first stage gives untried data to ${plural(untried.length, 'router')} of the stalled rollout`,
+      `the first stage gives untried data to ${plural(untried.length, 'router')} of the replaced rollout`,
     ),
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),

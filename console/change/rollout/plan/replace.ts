@@ -39,10 +39,12 @@ export function asReplacement(
     routers.has(id),
   );
   const reached = details.stages.slice(0, rollout.stage).flat();
-  const versions = new Map(entities.map((entity) => [entityKey(entity), entity.version]));
-  const inherited = (stalled.untried ?? []).flatMap(({ router, write: at }) =>
-    writes.slice(at, at + 1).map((write) => ({ router, write, version: versions.get(entityKey(write)) })),
-  );
+  const byKey = new Map(entities.map((entity) => [entityKey(entity), entity]));
+  const inherited = (stalled.untried ?? []).flatMap(({ router, write: at }) => {
+    const write = writes[at];
+    const entity = write && byKey.get(entityKey(write));
+    return write && entity ? { router, write, held: entity } : [];
+  });
   const replacement = {
     inherited,
     replaces: rollout.id,

@@ -44,8 +44,8 @@ export function untriedWritesOf(stage: Stage) {
       const isWritten = (model.outcomeOf(requestId)?.type ?? 'refused') !== 'refused';
       // A new config is written with the first stage, but reaches a router only through that router's own write.
       const isArrival = write.kind === 'router' || write.type === 'updated';
-      const { version } = model.get(write.kind, write.id) ?? {};
-      return isWritten && isArrival && version !== undefined ? { router, write, at, requestId, version } : [];
+      const held = model.get(write.kind, write.id);
+      return isWritten && isArrival && held ? { router, write, at, requestId, held } : [];
     }),
   );
 }
