@@ -443,6 +443,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
       'dry-run': undoPlanSchema.extend({
         lostServices: lostServicesSchema.optional(),
         blockedBy: wireErrorSchema.optional(),
+        /** Set if the rollout policy forbids this undo without stages. */
+        exceedsPolicy: z.boolean().optional(),
         ...appliedFilesSchema.pick({ stages: true, unstaged: true }).shape,
       }),
     },
