@@ -185,7 +185,7 @@ export class RolloutDriver {
     return {
       rollout,
       driven: this.isDriven(rollout),
-      progress: await this.#progressOf(leading, rollout, details),
+      progress: await this.#progressOf(leading, rollout, details || rollout.waiting !== undefined),
       ...(details && { details: { stages, entities: writes.map(entityKey) } }),
       ...(stalled && {
         stalled: {
@@ -200,7 +200,7 @@ export class RolloutDriver {
 
   /**
    * Commands that follow the rollout share the timer's judgement, so that their number does not matter.
-   * @param isFresh for a reader that decides by the answer, such as a promotion
+   * @param isFresh for a reader that decides by the answer, such as a promotion, and while the timer judges only rarely
    */
   async #progressOf(
     leading: LeaderContext,
@@ -235,7 +235,8 @@ export class RolloutDriver {
    */
   async attend(found: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<number> {
     if (found.state === 'running' && (found.drive === undefined || found.halted !== undefined)) return lookEveryMs;
-    const leadingFor = ({ endedBy, drivers, startedBy }: StagedRollout) => leadingAs(endedBy ?? drivers?.[0] ?? startedBy);
+    const leadingFor = ({ endedBy, drivers, startedBy }: StagedRollout) =>
+      leadingAs(endedBy ?? drivers?.[0] ?? startedBy);
     // Another operator may have resumed the rollout by the time of this turn.
     await this.inTurn(leadingFor(found), () => this.#drive(leadingFor(this.#store.find(this.id) ?? found), isMoving));
     const sinceStepMs = this.#clock.monotonicMs() - (this.#last?.sinceMs ?? 0);
