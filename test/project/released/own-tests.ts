@@ -19,5 +19,17 @@ export const files: readonly string[] = [
   ...within('unit/console/cli/config', 'config config-keys'),
 ];
 
+const standsStill = 'It expects a rollout to stand still, and not to be undone, once its command is killed.';
+const needsExcluded = 'It needs the data that an excluded test of its file has rolled out.';
+
 /** By the beginning of its title, each excluded test, with the reason. An intended break also has an upgrade step. */
-export const excluded: Readonly<Record<string, string>> = {};
+export const excluded: Readonly<Record<string, string>> = {
+  'a killed rollout stands still through restarts': standsStill,
+  'a change with which the first stage went offline': standsStill,
+  'a change that the first stage rejects is not completed': standsStill,
+  'another operator aborts a rollout, or completes it': needsExcluded,
+  'the undo of only the last write of a rollout': needsExcluded,
+  'a router that stops during the bake time': needsExcluded,
+  'a harmless change completes, and its undo': 'It expects `model undo` to have no stages by default.',
+  '--version prints the version, and': 'It expects the protocol version 15.',
+};
