@@ -30,6 +30,7 @@ export const excluded: Readonly<Record<string, string>> = {
   'another operator aborts a rollout, or completes it': needsExcluded,
   'the undo of only the last write of a rollout': needsExcluded,
   'a router that stops during the bake time': needsExcluded,
+  'a restore ends the rollout, even if the snapshot': needsExcluded,
   'a harmless change completes, and its undo': 'It expects `model undo` to have no stages by default.',
   '--version prints the version, and': 'It expects the protocol version 15.',
 };
