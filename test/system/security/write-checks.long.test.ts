@@ -153,7 +153,13 @@ async function exportOf(row: Row, id: string): Promise<string> {
 const enrolled = async (id: string) => enrol((await auth(store, `enrol router ${id} --scope own`)).stdout.trim());
 const locked = async (id: string) => {
   const { version } = (await admin.client.request('model.get', { kind: 'service', id })).entity;
-  const writes = [{ stage: 1, type: 'updated' as const, kind: 'service', id, version, patch: { tags: { a: 'x' } } }];
+  // `apply` would replace a rollout of only the entity that its file names.
+  const { entity: other } = await admin.client.request('model.create', { kind: 'service', name: `${id}-other` });
+  const write = { stage: 1, type: 'updated' as const, kind: 'service', patch: { tags: { a: 'x' } } };
+  const writes = [
+    { ...write, id, version },
+    { ...write, id: other.id, version: other.version },
+  ];
   await admin.client.request('rollout.start', {
     id: newRequestId(),
     title: 't',
