@@ -129,7 +129,8 @@ test('until the gate is raised, polls move a rollout as in 0.13.0, and only an i
   await cluster.transfer('n1');
   const { id } = await api.request('rollout.start', await paramsOf(81));
   await api.request('rollout.advance', { id, stage: 1, drive: { timeoutMs: 60_000 } });
-  await until('the rollout to lose its driver', (view) => hasPassed(view) && !view.driven);
+  await until('the rollout to lose its driver', (view) => !view.driven);
+  t.like(await api.request('rollout.get', {}), { rollout: { state: 'running', stage: 1, passed: undefined } });
   t.deepEqual(having(81), ['edge-1']);
   await eventually(() => api.request('rollout.get', { drives: true }).then(isComplete), { what: 'the end' });
 

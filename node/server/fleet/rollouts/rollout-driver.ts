@@ -234,7 +234,9 @@ export class RolloutDriver {
    * @returns the time until the next call
    */
   async attend(found: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<number> {
-    if (found.state === 'running' && (found.drive === undefined || found.halted !== undefined)) return lookEveryMs;
+    // A rollout that a command of 0.13.0 has left may be weeks old, so the state of its routers says nothing about the change.
+    const isLeftBehind = !isMoving(found) && !isPaused(found) && found.drivers?.length !== 0;
+    if (found.state === 'running' && (isLeftBehind || !found.drive || found.halted !== undefined)) return lookEveryMs;
     const leadingFor = ({ endedBy, drivers, startedBy }: StagedRollout) =>
       leadingAs(endedBy ?? drivers?.[0] ?? startedBy);
     // Another operator may have resumed the rollout by the time of this turn.
