@@ -46,8 +46,9 @@ import {
   type WaitSettings,
   waitForRouters,
 } from './rollout/flows/wait.js';
-import { type RolloutState, readRolloutState } from './rollout/plan/plan-delivery.js';
 import { pausedRefusal } from './rollout/plan/refusal-text.js';
+import type { RolloutState } from './rollout/plan/rollout-state.js';
+import { readRolloutState } from './rollout/plan/rollout-state.js';
 import { type StageFlags, stagingOf } from './rollout/plan/stage-flags.js';
 import { isCheckedWhenNew } from './write/checks.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './write/intent.js';
@@ -283,6 +284,6 @@ export async function intentToCreate(
   isCopy?: boolean,
 ): Promise<Pick<Write, 'state' | 'intent'>> {
   const state = writes.some(isCheckedWhenNew) ? await readRolloutState(client, given) : null;
-  const staging = state && stagingOf({ ...given, retry: true }, state.policy);
+  const staging = state && stagingOf({ ...given, retry: true }, state);
   return { state, intent: { writes, retry: true, staging, isCopy } };
 }

@@ -77,13 +77,10 @@ export function causeText({ reason, endedBy }: StagedRollout): string {
   return reason ?? `aborted by ${endedBy}`;
 }
 
-/** The rollout policy in one line. Its absence is noted only where one change could reach several routers. */
+/** The rollout policy in one line, unless it is the default one. */
 export function policyNote(leader: NodeStatus | undefined, aim?: Aim): string | null {
-  if (leader?.rolloutPolicy === undefined) return null;
-  if (leader.rolloutPolicy !== null) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
-  return leader.routers.online < 2
-    ? null
-    : aimedText('No rollout policy enforces stages: see `quorate rollout policy`.', aim);
+  if (leader?.rolloutPolicy) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
+  return leader?.defaultPolicyOff ? aimedText('The rollout policy is off: see `quorate rollout policy`.', aim) : null;
 }
 
 /** ` (5 min so far)`, to follow a statement that the rollout is paused. Empty if the leader did not record when the pause began. */

@@ -3,7 +3,7 @@
  * the command. A change that was already made is not made again, and gets the same answer as the first time.
  */
 
-import type { ApiClient } from '../../messaging/clients/api/client.js';
+import type { ApiClient, RequestOptions } from '../../messaging/clients/api/client.js';
 import { isUncertain, remedyOfCause } from '../../messaging/clients/api/may-be-done.js';
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../messaging/wire/errors.js';
@@ -13,13 +13,12 @@ import { type ApiVerb, apiVerbs } from '../../messaging/wire/schemas/api.js';
 /**
  * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the
  * error names a command that shows the outcome.
- * @param overridePolicy is sent with every change, and so is `now`
+ * @param common the options that are sent with every change
  */
 export function withRequestIds(
   client: ApiClient,
   given: string = newRequestId(),
-  overridePolicy?: string,
-  now?: boolean,
+  common: Pick<RequestOptions, 'overridePolicy' | 'stages' | 'now'> = {},
 ): ApiClient {
   let changes = 0;
   return {
@@ -31,17 +30,10 @@ export function withRequestIds(
       // A repeated command finds no rollout to abort, and its changes must still get the same numbers.
       if (verb !== 'rollout.end' || options.requestId === undefined) changes += 1;
       const requestId = options.requestId ?? nthRequestId(given, changes);
-      // Without `partOf`, an id that ends in a number may be taken for a later change of another command.
-      const isOwn = requestId === given ? /-\d+$/.test(given) : requestId.startsWith(`${given}-`);
-      const partOf = isOwn ? given : undefined;
+      // `partOf` says that further changes may follow, and that an id which ends in a number is not a part of another command.
+      const partOf = `${requestId}-`.startsWith(`${given}-`) ? given : options.partOf;
       try {
-        return await client.request(verb, params, {
-          overridePolicy,
-          ...(now && { now }),
-          ...options,
-          requestId,
-          partOf,
-        });
+        return await client.request(verb, params, { ...common, ...options, requestId, partOf });
       } catch (error) {
         // A request that is confirmed again keeps its number, so that a repeated command finds its operation.
         if (toQuorateError(error).code === 'plan-changed') changes -= 1;

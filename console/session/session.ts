@@ -49,6 +49,8 @@ export async function withSession<T>(
   given: ClientSettings & {
     readonly requestId?: string | undefined;
     readonly overridePolicy?: string | undefined;
+    readonly stages?: unknown;
+    readonly defaultStages?: unknown;
     readonly message?: string | undefined;
     readonly now?: boolean | undefined;
     readonly speaksAs?: 'controller';
@@ -98,7 +100,10 @@ export async function withSession<T>(
     });
     const patient = withPatience(withVersionFloor(client), given.timeoutMs);
     const noted = withMessage(patient, given.message, (text) => context.out.warn(text));
-    return await work({ client: withRequestIds(noted, given.requestId, given.overridePolicy, given.now), connection });
+    // A writer's own stages take the place of the default rollout policy.
+    const stages = given.stages === undefined && given.defaultStages === undefined ? undefined : 'none';
+    const common = { overridePolicy: given.overridePolicy, stages, now: given.now || undefined } as const;
+    return await work({ client: withRequestIds(noted, given.requestId, common), connection });
   } catch (error) {
     // NATS does not say why it refuses a request, so the advice would be to check credentials that are correct.
     if (error instanceof QuorateError && error.code === 'nats-refused' && natsFailureOf(error) === 'not-permitted')

@@ -138,13 +138,14 @@ export const featureGates = {
     since: 15,
     summary: 'A router may have windows, outside which it takes only a change with `--now`.',
   },
-  'rollout-pause': {
+  'leader-rollouts': {
     since: 16,
-    summary: 'The leader drives every rollout to its end, unless an operator pauses it.',
+    summary:
+      'The leader drives every rollout to its end unless it is paused, and a rollout can replace one that is moving.',
   },
-  'rollout-inheritance': {
+  'default-policy': {
     since: 16,
-    summary: 'A rollout can replace one that is moving, and takes over the writes that no canary has passed.',
+    summary: 'The leader holds every writer to the default stages, unless the cluster has a rollout policy.',
   },
 } as const satisfies Record<string, GateEntry>;
 

@@ -30,6 +30,8 @@ export function policyOf(store: Records): RolloutPolicy | null {
   return store.record('rolloutPolicy', rolloutKey) ?? null;
 }
 
+export const isDefaultPolicyOff = (store: Records): boolean => policyChanges(store)[0]?.isOff === true;
+
 export function putPolicy(store: ModelStore, change: PolicyChange): void {
   const changes = policyChanges(store);
   if (changes.some(({ requestId }) => requestId === change.requestId)) return;

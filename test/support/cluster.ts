@@ -32,6 +32,7 @@ export interface TestCluster {
   /** The NATS server that was started with the cluster. Throws if the test passed `natsUrl` instead. */
   readonly nats: NatsServer;
   readonly connection: NatsConnection;
+  /** Its writes waive the default rollout policy, as the tests' commands do with `atOnce`. */
   readonly api: ApiClient;
 
   node(id: string): TestProcess;
@@ -112,6 +113,10 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const connection = await openConnection({ servers: natsUrl.split(','), name: 'test-cluster' });
   const nodeArguments = [...(options.timing === 'shipped' ? [] : steadyLeader), ...(options.nodeArguments ?? [])];
   const cluster = new RunningCluster(name, natsUrl, nats, connection, { requestTimeoutMs, ...options, nodeArguments });
+  const { api } = cluster;
+  const request: ApiClient['request'] = (verb, params, given) =>
+    api.request(verb, params, { stages: 'none', ...given });
+  Object.assign(cluster, { api: { ...api, request } });
   try {
     await cluster.bootstrap(options.controllers ?? 3);
     if (isNewestVersion(options)) await cluster.waitUntil(haveAllGates, 'all feature gates to be raised');

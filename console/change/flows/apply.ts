@@ -14,8 +14,8 @@ import { commandOfApply, prefixOf } from '../reconcile/apply-command.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { PlanView } from '../rollout/flows/plan-view.js';
 import { undoAdvice, type WaitSettings } from '../rollout/flows/wait.js';
-import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { stageLines } from '../rollout/plan/plan-text.js';
+import { readRolloutState } from '../rollout/plan/rollout-state.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { writeOfStep } from '../write/intent.js';
 import { abortNotice } from '../write/override.js';
@@ -58,7 +58,7 @@ async function prepareApply(
   const { out } = context;
   const held = await readWhole(context, client);
   const state = await readRolloutState(client, given, held.status);
-  const staging = stagingOf(given, state.policy);
+  const staging = stagingOf(given, state);
   const identity = { input: prefixOf({ ...given, manifests: manifests.entities }), mayContinue: staging !== null };
   const before = state.unfinished.some(({ stalled }) => stalled) ? held.entities.map(withoutStagedData) : held.entities;
   const whole = await planFiles(context, { ...held, entities: before }, manifests, {
@@ -87,7 +87,6 @@ async function prepareApply(
       ...identity,
       staging,
       retry: given.retry,
-      guardsServices: true,
       isCopy: manifests.isCopy,
     },
     preview: (writePlan) =>

@@ -13,7 +13,7 @@ import { PlanView } from '../rollout/flows/plan-view.js';
 import { rolloutCommand } from '../rollout/flows/rollout-command.js';
 import { sharedPart } from '../rollout/plan/in-the-way.js';
 import { compareWithRollout, type RolloutComparison, withoutDelivered } from '../rollout/plan/left-to-rollouts.js';
-import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import type { RolloutState } from '../rollout/plan/rollout-state.js';
 import { type Manifests, wantedModel } from './file-plan.js';
 
 interface Planned {

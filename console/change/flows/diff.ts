@@ -1,5 +1,6 @@
 /** Shows where the model, and what the routers run, differ from a set of files. */
 
+import { lossText, lostServices } from '../../../messaging/rules/rollout/lost-services.js';
 import { entityKey, nameKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { readWhole } from '../../client/read-entities.js';
@@ -13,7 +14,6 @@ import { isSelectedByOnly } from '../reconcile/apply-plan.js';
 import { onlyInModelNote, onlyInModelOf } from '../reconcile/only-in-model.js';
 import { unfinishedRollouts } from '../rollout/drive/unfinished.js';
 import { compareWithRollout, stillChangingWarning } from '../rollout/plan/left-to-rollouts.js';
-import { lossText, lostServices } from '../rollout/plan/lost-services.js';
 import { handEditWarnings } from '../write/hand-edits.js';
 import { privateKeyFindings } from '../write/private-keys.js';
 import { rulesRefusals } from '../write/rules-checks.js';
@@ -66,7 +66,7 @@ export async function diffFiles(
     const onlyInModel = absent.filter((entity) => !pruned.has(entityKey(entity))).map(onlyInModelOf);
     const wanted = wantedModel(view, manifests, held.entities);
     const pending = unfinished.flatMap((each) => stillChangingWarning(compareWithRollout(each, wanted)));
-    const lost = lostServices(held.entities, view.plan.after);
+    const lost = lostServices({ before: held.entities, after: view.plan.after });
     const described = configsOfFiles(view, manifests);
     const running =
       rows && compareRouters({ held: held.entities, position: held.position, after: view.plan.after, described, rows });

@@ -1,12 +1,10 @@
 /** Builds the write of `quorate model update` and `quorate model edit`. */
 
 import type { ApiClient } from '../../../messaging/clients/api/client.js';
-import { mayEnable } from '../../../messaging/rules/registers/deploy-access.js';
 import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { ignoring } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import type { CurrentPolicy } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { withFiles } from '../../contents/views.js';
 import type { Session } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
@@ -15,8 +13,9 @@ import { rolloutCompletedByRequest } from '../rollout/drive/start.js';
 import { judgeRollout, printCompleted } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { type Change, type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
-import { readRolloutState } from '../rollout/plan/plan-delivery.js';
 import { stageLines } from '../rollout/plan/plan-text.js';
+import { readRolloutState } from '../rollout/plan/rollout-state.js';
+import type { Policies } from '../rollout/plan/stage-flags.js';
 import { type GivenStaging, type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import type { StageInput } from '../rollout/plan/stage-plan.js';
 import { ownRollout } from '../write/plan.js';
@@ -25,27 +24,24 @@ import type { Update } from './precheck.js';
 
 /**
  * Returns the stages for these updates, or null. Default stages apply only if they edit a config, or
- * enable or assign configs to several routers, so that they never delay the disabling of a router.
+ * assign configs to several routers, so that they never delay the disabling of a router.
  * @throws QuorateError `usage`
  */
 export function stagingOfEdits(
   given: StageFlags,
   updates: readonly (Pick<Edit, 'kind'> & Partial<Pick<Edit, 'patch'>>)[],
-  policy: CurrentPolicy | null = null,
+  policies: Policies,
 ): GivenStaging | null {
-  const staging = stagingOf(given, policy);
+  const staging = stagingOf(given, policies);
   const kinds = updates.map(({ kind }) => kind);
   const reassigned = updates.filter(({ kind, patch }) => kind === 'router' && patch?.spec?.['configs'] !== undefined);
   if (kinds.includes('config') || reassigned.length > (given.stages == null ? 1 : 0)) return staging;
-  if (given.stages == null) return updates.filter(mayEnableRouter).length > 1 ? staging : null;
+  if (given.stages == null) return null;
   throw usageError(
     `an edit of a ${kinds[0]} cannot be staged`,
     'Give --undo-on-reject instead, or use `quorate apply`.',
   );
 }
-
-const mayEnableRouter = ({ kind, patch }: Pick<Edit, 'kind'> & Partial<Pick<Edit, 'patch'>>): boolean =>
-  kind === 'router' && patch !== undefined && mayEnable(patch);
 
 interface Updates {
   readonly updates: readonly Update[];
@@ -66,7 +62,7 @@ export function runUpdates(
     // The undo of the aborted rollout has given the entities new versions.
     const updates = wanted.updates.map((update) => (hasAborted ? { ...update, version: undefined } : update));
     const state = await readRolloutState(client, given);
-    const staging = stagingOfEdits(given, updates, state.policy);
+    const staging = stagingOfEdits(given, updates, state);
     if (!hasAborted) await wanted.precheck?.();
     const needsSteps = staging !== null || (state.isOverride && state.unfinished.length > 0);
     // An update may name an entity that an earlier update renames. If possible, each is therefore resolved just before its
@@ -98,7 +94,7 @@ export function runUpdates(
         ...identity,
         claims: edits.map(entityKey),
         retry: given.retry,
-        ...(isStaged ? { staging } : { unusedStaging: staging }),
+        staging: isStaged ? staging : null,
       },
       announce(plan) {
         if (change !== undefined && plan.staged !== undefined && !out.json) {

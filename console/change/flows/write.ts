@@ -31,7 +31,7 @@ import type { PlacedDocument } from '../input/apply/entity-files.js';
 import { refuseUndoneRequest, type WaitSettings } from '../rollout/flows/wait.js';
 import type { Edit } from '../rollout/plan/edit-plan.js';
 import { creationOf } from '../rollout/plan/edit-plan.js';
-import { readRolloutState } from '../rollout/plan/plan-delivery.js';
+import { readRolloutState } from '../rollout/plan/rollout-state.js';
 import type { StageFlags } from '../rollout/plan/stage-flags.js';
 import { abortNotice } from '../write/override.js';
 import { Settler } from '../write/settler.js';
@@ -40,7 +40,7 @@ import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedIn
 import { oneByOne } from './one-by-one.js';
 import { configTypeOf, type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
 
-export interface WriteSettings extends ClientSettings, WaitSettings {
+export interface WriteSettings extends ClientSettings, WaitSettings, Pick<StageFlags, 'stages' | 'defaultStages'> {
   readonly yes: boolean;
   readonly overridePolicy?: string;
   /** The version that the entity must still have. */
@@ -143,7 +143,7 @@ const detachedEditorMaxMs = 3_000;
 export async function editEntity(context: CommandContext, given: Named & StageFlags, session: Session): Promise<void> {
   const { client } = session;
   // Refuse wrong flags before the editor opens.
-  stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
+  stagingOfEdits(given, [given], await readRolloutState(client, given));
   const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
   await refuseUndoneRequest(client, given);
   await context.out.during('Fetching its files', loadAllFiles(client, entity));

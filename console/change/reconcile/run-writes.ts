@@ -90,7 +90,8 @@ export class Writes {
     const { signal, onProgress } = this.#options;
     this.#sent += 1;
     const requestId = nthRequestId(this.#command.id, this.#command.numbersUsed + this.#sent);
-    const options = { signal, requestId, attemptMs, timeoutMs: patienceMs };
+    const partOf = requestId === this.#command.id ? requestId : undefined;
+    const options = { signal, requestId, partOf, attemptMs, timeoutMs: patienceMs };
     for (;;) {
       const before = this.done;
       try {

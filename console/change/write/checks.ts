@@ -87,9 +87,9 @@ async function baseline({ state: { client, leader }, intent }: Facts): Promise<F
   return writes ? [(await baselineRefusal(client, leader)) ?? []].flat() : [];
 }
 
-async function enabledRouters({ state: { client, policy }, intent, change }: Facts): Promise<Findings> {
-  const staging = intent.staging ?? intent.unusedStaging;
-  return staging && (staging.isImplied || policy) ? [(await enablingRefusal(client, change)) ?? []].flat() : [];
+async function enabledRouters({ state, change }: Facts): Promise<Findings> {
+  const isGuarded = state.policy ? !state.isAtOnce : state.defaultStages !== null;
+  return isGuarded ? [(await enablingRefusal(state.client, change)) ?? []].flat() : [];
 }
 
 function replacement({ intent: { files }, change, delivery: { staged } }: Facts): Findings {

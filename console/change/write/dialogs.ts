@@ -18,7 +18,9 @@ import { TrialModel } from '../reconcile/trial-model.js';
 import { driveRollout } from '../rollout/drive/drive.js';
 import { prepareRollout } from '../rollout/drive/start.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
-import { planDelivery, readRolloutState, type StagedWrite, type Staging } from '../rollout/plan/plan-delivery.js';
+import { planDelivery, type StagedWrite } from '../rollout/plan/plan-delivery.js';
+import { readRolloutState } from '../rollout/plan/rollout-state.js';
+import type { Staging } from '../rollout/plan/stage-flags.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import { type Author, type IntendedWrite, type Intent, writeOfStep } from './intent.js';
 import { planWrite } from './plan.js';
@@ -72,11 +74,11 @@ export async function checkWrite(
   const names = new Map(routers.map(({ id, name }) => [id, name]));
   const change = { steps: [step], before: entities, after: trial.all() };
   const intent = { writes: [{ ...writeOfStep(step), unquoted }], change, retry: true };
-  const state = await readRolloutState(client, {}, status);
+  const state = await readRolloutState(client, { defaultStages }, status);
   const { refusal, warnings } = await planWrite(state, intent, author);
   // The dialog offers stages or an override for what the policy forbids.
   if (refusal !== undefined && refusal.code !== 'policy-violation') throw withClusterName(refusal, status.cluster);
-  const staging = state.policy === null && kind === 'config' ? stagingOf({ defaultStages, retry: true }) : null;
+  const staging = state.policy === null && kind === 'config' ? stagingOf({ retry: true }, state) : null;
   const byDefault = staging && (await planDelivery(state, { ...change, input: '' }, { staging }));
   return {
     ...((byDefault?.staged ?? byDefault?.refusal) && { needsStages: true }),
@@ -153,12 +155,12 @@ export async function checkUndo(
   plan: CheckedUndo,
 ): Promise<CheckedUndo> {
   if (!plan.mayRun) return plan;
-  const state = await readRolloutState(client);
-  const intent = await undoIntent(state, target, plan, { flags: { retry, defaultStages }, signal });
+  const state = await readRolloutState(client, { defaultStages });
+  const intent = await undoIntent(state, target, plan, { flags: { retry }, signal });
   const { refusal, warnings, staged } = await planWrite(state, intent, author);
   if (refusal?.code === 'access-denied') throw refusal;
   const forbidden = refusal?.code === 'policy-violation' ? forbiddenBy(refusal) : undefined;
-  const isRefusedByDefault = intent.staging?.isImplied === true && refusal?.code === 'check-failed';
+  const isRefusedByDefault = state.defaultStages !== null && refusal?.code === 'check-failed';
   return { ...plan, warnings, forbidden, hasStages: staged !== undefined || isRefusedByDefault };
 }
 
@@ -175,8 +177,8 @@ export async function prepareEdit(
   { client, author, signal }: Planning,
   { edit, sizes, bakeMs }: Pick<Staging, 'sizes' | 'bakeMs'> & { readonly edit: StagedEdit },
 ): Promise<PreparedEdit> {
-  const state = await readRolloutState(client);
   const flags = { stages: sizes, bakeMs, retry };
+  const state = await readRolloutState(client, flags);
   const intent: Intent =
     'undo' in edit
       ? await undoIntent(state, edit.undo, edit.plan, { flags, signal })
@@ -184,7 +186,7 @@ export async function prepareEdit(
           writes: [{ ...edit, type: 'updated' }],
           change: await stepsOfEdits(client, [edit], signal),
           input: inputOfEdits([edit]),
-          staging: stagingOf(flags, state.policy),
+          staging: stagingOf(flags, state),
           retry,
         };
   const { staged, refusal, warnings } = await planWrite(state, intent, author);
@@ -195,8 +197,9 @@ export async function prepareEdit(
   );
 }
 
+/** The operator has confirmed these stages, so they count as the writer's own. */
 export const startPrepared = (client: ApiClient, prepared: PreparedEdit): Promise<StagedRollout> =>
-  prepareRollout(client, { ...prepared, retry }).then((start) => start());
+  prepareRollout(client, { ...prepared, retry }).then((start) => start({ stages: 'none' }));
 
 /** Sets the rollout in motion, also if an operator has paused it, and follows it. */
 export function resumeAndFollow({ client, signal }: Planning, rollout: StagedRollout): Promise<StagedRollout> {

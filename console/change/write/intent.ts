@@ -15,7 +15,8 @@ import type { Step } from '../reconcile/step.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import type { Change } from '../rollout/plan/edit-plan.js';
 import type { RolloutComparison } from '../rollout/plan/left-to-rollouts.js';
-import type { Delivery, DeliveryOptions, RolloutState } from '../rollout/plan/plan-delivery.js';
+import type { Delivery, DeliveryOptions } from '../rollout/plan/plan-delivery.js';
+import type { RolloutState } from '../rollout/plan/rollout-state.js';
 
 /** The `id` of an update may be a name. */
 export interface IntendedWrite extends PendingWrite {
@@ -23,7 +24,7 @@ export interface IntendedWrite extends PendingWrite {
   readonly unquoted?: readonly UnquotedText[] | undefined;
 }
 
-export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsServices' | 'isCopy' | 'retry'> {
+export interface Intent extends Pick<DeliveryOptions, 'staging' | 'isCopy' | 'retry'> {
   readonly writes: readonly IntendedWrite[];
   /** The writes as steps on the whole model, which stages need. Without it, only the necessary kinds are read. */
   readonly change?: Omit<Change, 'input'> | undefined;
@@ -31,8 +32,6 @@ export interface Intent extends Pick<DeliveryOptions, 'staging' | 'guardsService
   readonly input?: string | undefined;
   /** Whether an unfinished rollout with this input is continued. */
   readonly mayContinue?: boolean | undefined;
-  /** The command's stages, if the write is made without them. They still guard the enabling of routers. */
-  readonly unusedStaging?: DeliveryOptions['staging'];
   /** Set if the writes only restore values that were stored before. */
   readonly isUndo?: boolean;
   /** Keys of further entities that the write needs. An override aborts a rollout that has locked one of them. */

@@ -9,8 +9,8 @@ import { undoneText } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import type { CommandContext } from '../../terminal/context.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
-import type { RolloutState } from '../rollout/plan/plan-delivery.js';
 import { withRetryFlag } from '../rollout/plan/refusal-text.js';
+import type { RolloutState } from '../rollout/plan/rollout-state.js';
 
 const nameOf = ({ title, startedBy }: StagedRollout): string => `the rollout of ${clean(title)} by ${startedBy}`;
 

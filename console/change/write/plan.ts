@@ -6,9 +6,11 @@ import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
 import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { lockConflict } from '../rollout/plan/in-the-way.js';
 import type { Delivery } from '../rollout/plan/plan-delivery.js';
-import { planDelivery, type RolloutState, withoutRollouts } from '../rollout/plan/plan-delivery.js';
+import { planDelivery } from '../rollout/plan/plan-delivery.js';
 import { pausedRefusal, withNoStagesRemedy } from '../rollout/plan/refusal-text.js';
 import { asReplacement } from '../rollout/plan/replace.js';
+import type { RolloutState } from '../rollout/plan/rollout-state.js';
+import { withoutRollouts } from '../rollout/plan/rollout-state.js';
 import { writeChecks } from './checks.js';
 import type { Author, Intent } from './intent.js';
 
@@ -37,8 +39,8 @@ export async function planWrite(state: RolloutState, intent: Intent, author: Aut
     return refusal && refusals.every(Boolean) ? { continues, refusal, warnings: [] } : { continues, warnings: [] };
   }
   const plan = await planNewWrite(state, intent, author);
-  if (plan.refusal === undefined || !intent.staging?.isImplied) return plan;
-  const atOnce = await planNewWrite(state, { ...intent, staging: null }, author);
+  if (plan.refusal === undefined || state.defaultStages === null) return plan;
+  const atOnce = await planNewWrite({ ...state, defaultStages: null }, { ...intent, staging: null }, author);
   return atOnce.refusal ? plan : { ...plan, refusal: withNoStagesRemedy(plan.refusal) };
 }
 
@@ -100,8 +102,8 @@ function contradictsRollout(unfinished: UnfinishedRollout, { files, claims = [] 
 }
 
 function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args }: Author): Promise<Delivery> {
-  const { guardsServices, isCopy, retry } = intent;
+  const { isCopy, retry } = intent;
   // Only a rollout can replace another.
   const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
-  return planDelivery(state, change, { staging, guardsServices, isCopy, retry, args });
+  return planDelivery(state, change, { staging, isCopy, retry, args });
 }

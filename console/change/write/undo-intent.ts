@@ -8,7 +8,7 @@ import { formatPosition } from '../../../messaging/wire/position.js';
 import type { ApiParams, ApiResult } from '../../../messaging/wire/schemas/api.js';
 import { type UndoObstacle, undoStepsMax } from '../../../messaging/wire/schemas/changes.js';
 import { stepsOfUndo } from '../rollout/plan/edit-plan.js';
-import type { RolloutState } from '../rollout/plan/plan-delivery.js';
+import type { RolloutState } from '../rollout/plan/rollout-state.js';
 import { type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import type { Intent } from './intent.js';
 
@@ -57,7 +57,7 @@ export async function undoIntent(
     claims: [...plan.steps.map(entityKey), ...locked],
   };
   if (!plan.mayRun)
-    return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, policy) : null };
+    return { ...common, writes: plan.writes ?? [], staging: unfinished.length > 0 ? stagingOf(flags, state) : null };
   const pageFrom = (writesFrom: number) =>
     client.request('model.plan-undo', { ...target, writes: true, writesFrom }, { requestId: flags.requestId, signal });
   const concernsRouters = plan.counts.some(({ kind }) => kind === 'config' || kind === 'router');
@@ -65,7 +65,7 @@ export async function undoIntent(
   const needsWrites = policy === null ? concernsRouters : plan.exceedsPolicy === true;
   const isUnread = plan.writeCount !== undefined && !needsWrites && flags.stages == null;
   const staging =
-    concernsRouters && !isUnread ? stagingOf(flags, policy) : stagingOf({ ...flags, defaultStages: null });
+    concernsRouters && !isUnread ? stagingOf(flags, state) : stagingOf(flags, { policy: null, defaultStages: null });
   const writes =
     plan.writeCount !== undefined && staging !== null ? await readWrites(plan.writeCount, pageFrom) : plan.writes;
   if (staging === null) return { ...common, writes: writes ?? [] };

@@ -68,6 +68,7 @@ interface Changing<Verb extends ApiVerb> extends Asking<Verb> {
   readonly number: number;
   readonly requestId: string;
   readonly overridePolicy?: string;
+  readonly stages?: 'none';
 }
 
 export type RequestVerb = Request['verb'];

@@ -161,6 +161,8 @@ export interface ChangeOverlay extends Dialog {
   readonly phase: ChangePhase;
   /** Set if the last check found that the rollout policy forbids the change, so that confirming it is an override. */
   readonly exceedsPolicy?: boolean;
+  /** Set if saving the edit without stages waives the default rollout policy. */
+  readonly needsStages?: true | undefined;
 }
 
 export type ChangePhase =

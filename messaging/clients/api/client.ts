@@ -83,6 +83,8 @@ export interface RequestOptions {
   readonly partOf?: string;
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   readonly overridePolicy?: string;
+  /** Waives the default rollout policy for this change. A policy that was set stays in force. */
+  readonly stages?: 'none';
   /** For a change of the model: one line that its history keeps, of up to 200 bytes. */
   readonly message?: string;
   /** Routers apply the change at once, even outside their windows. */
@@ -192,7 +194,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
     // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
     // message.
     const requestId = given.requestId ?? newRequestId();
-    const { partOf, overridePolicy, message, now } = given;
+    const { partOf, overridePolicy, stages, message, now } = given;
     const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({
@@ -201,6 +203,7 @@ export function createApiClient(options: ApiClientOptions): ApiClient {
       requestId,
       partOf,
       overridePolicy,
+      stages,
       message,
       now,
       origin: options.origin,

@@ -12,6 +12,7 @@ import type { Entity } from '../../wire/schemas/model.js';
 import type { Admission, Allowance } from '../../wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../wire/schemas/router.js';
 import { retiredTag, revokedTag } from '../registers/revocation.js';
+import { cutOffBy } from '../rollout/lost-services.js';
 import { namesText } from '../rollout/reports.js';
 import { type IgnoresSuccessor, type Models, targetsOf } from '../rollout/targets.js';
 
@@ -46,11 +47,19 @@ export interface AffectedRouters {
   readonly stopped: readonly string[];
 }
 
-/** Divides the {@link limitedRouters} by what happens to them. */
-export function affectedRouters(change: Models, ignores?: IgnoresSuccessor): AffectedRouters {
+/**
+ * Divides the {@link limitedRouters} by what happens to them.
+ * @param cutOff the routers that lose all their services, which stops them too
+ */
+export function affectedRouters(
+  change: Models,
+  ignores?: IgnoresSuccessor,
+  cutOff = cutOffBy(change),
+): AffectedRouters {
   const targets = targetsOf(change);
-  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(change), (id) =>
-    targets.has(id) && !targets.stops(id, ignores) ? 'changed' : 'stopped',
+  const losers = new Set(cutOff);
+  const { changed = [], stopped = [] } = Object.groupBy(new Set([...limitedRouters(change), ...cutOff]), (id) =>
+    targets.has(id) && !targets.stops(id, ignores) && !losers.has(id) ? 'changed' : 'stopped',
   );
   return { changed, stopped };
 }

@@ -2,7 +2,7 @@
 
 import { formatDuration } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
-import type { RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
+import type { PolicyChange, RolloutPolicy } from '../../wire/schemas/rollout-policy.js';
 import { parseStages } from '../rollout/stage-sizes.js';
 
 /** @throws QuorateError `usage` if the policy is invalid, or would limit nothing */
@@ -13,7 +13,7 @@ export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
   throw new QuorateError(
     'usage',
     `a policy ${hasAll ? 'with all routers in its first stage' : 'without a bake time'} limits nothing`,
-    'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
+    'Give, for example, `--stages 1,25%,100% --bake 1m`. To return to the default policy: `quorate rollout policy clear`. To have none at all: `--stages none`.',
   );
 }
 
@@ -28,4 +28,10 @@ export function policyText({ stages, bakeMs, tolerate, spread, retry }: RolloutP
   return Object.entries({ stages, bake: formatDuration(bakeMs), tolerate, spread, retry })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
     .join(', ');
+}
+
+/** `set the rollout policy: stages 1,100%, bake 1m` */
+export function policyChangeText({ policy, isOff }: PolicyChange): string {
+  if (policy !== null) return `set the rollout policy: ${policyText(policy)}`;
+  return isOff ? 'turned the rollout policy off' : 'cleared the rollout policy';
 }

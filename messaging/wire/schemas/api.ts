@@ -296,7 +296,7 @@ export const apiVerbs = {
     params: z.object({
       /** For one that has ended, also its name. */
       id: z.string().optional(),
-      /** Moves a rollout that this operator has advanced without `drive.detach` before the gate `rollout-pause`. */
+      /** Moves a rollout that this operator has advanced without `drive.detach` before the gate `leader-rollouts`. */
       drives: z.boolean().default(false),
       details: z.boolean().default(false),
       /** With `details`: returns `stalled` for a moving rollout too. */
@@ -934,6 +934,8 @@ export const apiRequestSchema = z.object({
   partOf: requestIdSchema.optional(),
   /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
   overridePolicy: z.string().max(256).optional(),
+  /** Waives the default rollout policy for this change. A policy that was set stays in force. */
+  stages: z.literal('none').optional(),
   /** For a change of the model or of a rollout: routers apply it also outside their windows. The history records that. */
   now: z.boolean().optional(),
   /** For a change of the model: a line for its history, cut at 200 bytes. */

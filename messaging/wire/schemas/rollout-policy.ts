@@ -10,7 +10,7 @@ export const toleranceSchema = z
   .regex(/^(?:\d{1,6}|\d{1,2}(?:\.\d{1,4})?%)$/, { error: 'must be a count, or a percentage below 100%' });
 
 export const rolloutPolicySchema = z.object({
-  /** As for `--stages`, such as `1,25%,100%`. */
+  /** As for `--stages`, such as `1,25%,100%`. In a request, `none` clears the policy, and turns the default one off. */
   stages: z.string().min(1).max(1_000),
   bakeMs: z.number().min(0).max(bakeMsMax),
   tolerate: toleranceSchema.optional(),
@@ -27,6 +27,8 @@ export const policyChangeSchema = z.object({
   by: z.string(),
   /** Null if the policy was cleared. */
   policy: rolloutPolicySchema.nullable(),
+  /** Set if the change has turned the default policy off too. */
+  isOff: z.boolean().optional(),
 });
 export type PolicyChange = z.infer<typeof policyChangeSchema>;
 

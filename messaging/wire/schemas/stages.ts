@@ -52,7 +52,7 @@ export const driveSchema = z.object({
   timeoutMs: z.number().min(0),
   /**
    * In the record, true unless the rollout was interrupted or stands still. In a request, it counts only until the gate
-   * `rollout-pause` is raised.
+   * `leader-rollouts` is raised.
    */
   detach: z.boolean().optional(),
   /** The rollout pauses once this stage has passed, unless it is the last. */

@@ -288,6 +288,8 @@ export const nodeStatusSchema = z.object({
   lastRollout: endedRolloutSchema.optional(),
   /** Null if no policy is set. Only the leader reports it. */
   rolloutPolicy: rolloutPolicySchema.nullable().optional(),
+  /** True if an operator has turned the default rollout policy off. Only the leader reports it. */
+  defaultPolicyOff: z.boolean().optional(),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

@@ -10,6 +10,8 @@ export interface RequestContext {
   readonly partOf?: string | undefined;
   /** The name of the cluster, if the sender overrides the rollout policy. */
   readonly overridePolicy?: string | undefined;
+  /** Present if the sender waives the default rollout policy. */
+  readonly stages?: 'none' | undefined;
   readonly message?: string | undefined;
   /** True if routers apply the change at once, without waiting for their windows. */
   readonly now?: boolean | undefined;

@@ -285,16 +285,15 @@ export const gateUses: Readonly<Record<FeatureGate, Use>> = {
     await scene.run(`apply -f ${configFile(scene, 5)} --message Öffnet`);
     return (await lastChange(scene))?.message === 'Öffnet';
   },
-  'rollout-inheritance': async (scene) => {
+  'leader-rollouts': async (scene) => {
     await scene.run(`apply -f ${configFile(scene, 7)} --bake 1h --detach`);
     await scene.run(`apply -f ${configFile(scene, 8)} --bake 1h --detach`);
-    return (await scene.api.request('rollout.get', {})).rollout?.inherited !== undefined;
+    const { rollout } = await scene.api.request('rollout.get', {});
+    if (rollout?.inherited === undefined) return false;
+    return (await scene.api.request('rollout.pause', { id: rollout.id })).pausedBy !== undefined;
   },
-  'rollout-pause': async ({ api }) => {
-    const id = newRequestId();
-    const write = { stage: 1, type: 'created', kind: 'service', id, patch: { name: id } } as const;
-    const plan = { stages: [[]], writes: [write] };
-    await api.request('rollout.start', { id, title: 'service paused', input: '', bakeMs: 100, plan });
-    return (await api.request('rollout.pause', { id })).pausedBy !== undefined;
+  'default-policy': async ({ api }) => {
+    const { changes } = await api.request('rollout.set-policy', { policy: { stages: 'none', bakeMs: 0 } });
+    return changes[0]?.isOff === true;
   },
 };

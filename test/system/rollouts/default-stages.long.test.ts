@@ -246,8 +246,13 @@ test.serial('for drawn fleets, new data is staged, written at once or refused as
   await fc.assert(property, drawn(40));
 });
 
-test.serial('routers that a command names are disabled at once', async (t) => {
+test.serial('a command disables one router at once, and several only with `--stages none`', async (t) => {
   const rollout = await lastRollout();
-  t.like(await plain(`model update -f ${fileOf(...routersWith('configs: [web], disabled: true'))}`), { code: 0 });
+  const line = `model update -f ${fileOf(...routersWith('configs: [web], disabled: true'))}`;
+  const before = await world.lastChange();
+  t.regex((await plain(line)).stderr, /check-failed.*--stages none/s);
+  t.is(await world.lastChange(), before);
+  t.like(await plain('model update router edge-1 --set disabled=true'), { code: 0 });
+  t.like(await plain(`${line} --stages none`), { code: 0 });
   t.is(await lastRollout(), rollout);
 });

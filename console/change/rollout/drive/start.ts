@@ -1,6 +1,6 @@
 /** Starts a rollout. */
 
-import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import type { ApiClient, RequestOptions } from '../../../../messaging/clients/api/client.js';
 import { buildPlan, outlineOf } from '../../../../messaging/contents/stored-plan.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { newRequestId, rolloutIdFor } from '../../../../messaging/wire/identifiers.js';
@@ -34,7 +34,7 @@ export async function prepareRollout(
   client: ApiClient,
   planned: PlannedRollout,
   requestId?: string,
-): Promise<() => Promise<StagedRollout>> {
+): Promise<(options?: RequestOptions) => Promise<StagedRollout>> {
   const {
     input,
     bakeMs,
@@ -58,7 +58,8 @@ export async function prepareRollout(
   const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
   const drive = { timeoutMs, untilStage };
   const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, plannedAt, undoes, drive };
-  return () => client.request('rollout.start', params, pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs });
+  const patience = pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs };
+  return (options) => client.request('rollout.start', params, { ...patience, ...options });
 }
 
 /**

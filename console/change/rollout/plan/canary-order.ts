@@ -78,21 +78,20 @@ export function bestFirst(
 }
 
 /**
- * Returns the routers whose reports say most about the change: those that get new config data, or else those that lose
- * all services, or else those that keep serving with another spec. Without any of these there is nothing to test.
+ * Returns the routers whose reports say most about the change: those that get new config data, or else those that keep
+ * serving with another spec. Without any of these there is nothing to test.
  */
 export function canariesAmong(
   ids: readonly string[],
-  change: Models & { readonly steps: readonly Step[]; readonly cutOff?: readonly string[] },
+  change: Models & { readonly steps: readonly Step[] },
   stops: (router: string) => boolean,
 ): ReadonlySet<string> {
-  const { steps, cutOff } = change;
+  const { steps } = change;
   const changesSpec = ({ kind, fields }: Step): boolean =>
     kind === 'router' && fields.some(({ field }) => field.startsWith('spec.'));
   const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
   const choices = [
     ids.filter((id) => targetsOf(change).newDataOf(id).length > 0),
-    ids.filter((id) => cutOff?.includes(id)),
     ids.filter((id) => withNewSpec.has(id) && !stops(id)),
   ];
   return new Set(choices.find((choice) => choice.length > 0) ?? ids);

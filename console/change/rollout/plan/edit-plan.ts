@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { accessKinds, mayTakeServices } from '../../../../messaging/rules/rollout/lost-services.js';
 import { parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { afterWrites, type PendingWrite } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
 import { configIdsOf, withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
@@ -15,7 +16,6 @@ import { type Draft, entityRules } from '../../../model-files/entity-rules.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import type { Step } from '../../reconcile/step.js';
 import { TrialModel } from '../../reconcile/trial-model.js';
-import { accessKinds } from './lost-services.js';
 import type { StageInput } from './stage-plan.js';
 
 export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after' | 'replacement'> {
@@ -85,11 +85,6 @@ export function affectsRouters({ type, kind, patch: { spec } }: PendingWrite): b
   if (type === 'created')
     return kind === 'router' && (spec?.['disabled'] === true || configIdsOf({ spec: spec ?? {} }).length > 0);
   return (kind === 'config' || accessKinds.includes(kind)) && (type === 'deleted' || spec !== undefined);
-}
-
-function mayTakeServices({ type, kind, patch: { spec = {} } }: PendingWrite): boolean {
-  if (type === 'deleted') return kind === 'policy' || kind === 'service';
-  return type === 'updated' && (kind === 'policy' || (accessKinds.includes(kind) && 'roleAttributes' in spec));
 }
 
 /**

@@ -13,6 +13,7 @@ import {
 } from '../../../../messaging/rules/rollout/unchecked.js';
 import { idsOf } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
+import { handlerLookup } from '../../../../messaging/rules/rollout-policy/default-policy.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { configIdsOf, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
@@ -23,7 +24,6 @@ import type { PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import { settledRouters } from '../../../client/read-routers.js';
 import { allRunningConfigs } from '../../../client/read-running.js';
-import { handlerLookup } from './default-stages.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 type Fleet = Pick<FleetChange, 'before' | 'after' | 'routers'>;

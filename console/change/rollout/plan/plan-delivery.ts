@@ -4,9 +4,10 @@
  */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import type { LostServices } from '../../../../messaging/rules/rollout/lost-services.js';
+import { cutOffBy, lossText, lostServices } from '../../../../messaging/rules/rollout/lost-services.js';
 import { overlapError } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import type { StageSize } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { stageBeginnings } from '../../../../messaging/rules/rollout/windows.js';
 import { idsOf, isWellIn } from '../../../../messaging/rules/rollout-policy/admission.js';
@@ -20,76 +21,29 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
 import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
 import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
-import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../../messaging/wire/schemas/stages.js';
-import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { settledRouters } from '../../../client/read-routers.js';
 import { loadFiles } from '../../../contents/download.js';
 import type { Step } from '../../reconcile/step.js';
-import type { DriveSettings } from '../drive/drive.js';
-import { type UnfinishedRollout, unfinishedRollouts } from '../drive/unfinished.js';
 import { blindSpotWarnings } from './blind-spots.js';
-import {
-  affectsSeveralRouters,
-  canDetectServiceLoss,
-  hasRouterToTestOn,
-  impliedPolicy,
-  stopRefusal,
-} from './default-stages.js';
+import { hasRouterToTestOn, impliedPolicy, stopRefusal } from './default-stages.js';
 import { newRulesIn, withDeliveredRules } from './delivered-rules.js';
 import type { Change } from './edit-plan.js';
 import { lockRefusal, startRefusal } from './in-the-way.js';
-import { type LostServices, lossText, lostServices } from './lost-services.js';
 import { atOnceRefusal, impactOf, mayServeManualFiles, planWithinPolicy, usesStages } from './policy.js';
 import { firstConfigsError, nounOf } from './refusal-text.js';
 import { planWithReturn } from './replace.js';
+import type { RolloutState } from './rollout-state.js';
+import { withoutRollouts } from './rollout-state.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
+import type { Staging } from './stage-flags.js';
 import type { StagePlan } from './stage-plan.js';
 import { stageTypoRefusal } from './stage-selectors.js';
-
-/** The rollout policy and the unfinished rollouts, which every write has to respect. */
-export interface RolloutState {
-  readonly client: ApiClient;
-  readonly leader: NodeStatus;
-  /** Null if there is none, or if the write overrides it. */
-  readonly policy: CurrentPolicy | null;
-  readonly isOverride: boolean;
-  readonly unfinished: readonly UnfinishedRollout[];
-}
-
-/** Requests the policy and the rollout only if the leader's status shows them, which saves requests. */
-export async function readRolloutState(
-  client: ApiClient,
-  { overridePolicy }: { readonly overridePolicy?: string | undefined } = {},
-  status?: NodeStatus,
-): Promise<RolloutState> {
-  const leader = status ?? (await client.request('status.get', {}, { node: 'leader' }));
-  const isOverride = overridePolicy !== undefined;
-  const view =
-    leader.rolloutPolicy == null || isOverride ? null : await client.request('rollout.get', { policy: true });
-  const policy = view?.policy?.current ?? null;
-  return { client, leader, policy, isOverride, unfinished: await unfinishedRollouts(client, leader) };
-}
-
-export interface Staging extends DriveSettings {
-  readonly sizes: readonly StageSize[];
-  readonly bakeMs: number;
-  readonly tolerate?: string;
-  readonly spread?: string | undefined;
-  /** True if no flag insists on stages. They are then used only for routers that get new data. */
-  readonly isOptional?: boolean;
-  /** True for the default stages of a cluster without a policy. */
-  readonly isImplied?: boolean;
-  /** The position of the change that the rollout takes back. */
-  readonly undoes?: string;
-}
 
 export interface DeliveryOptions {
   /** The stages that are asked for, if any. */
   readonly staging?: Staging | null;
-  /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
-  readonly guardsServices?: boolean;
   /**
    * Set if the writes come from a copy of a model. Its routers have run their configs before, so they may all get them at once.
    */
@@ -141,11 +95,11 @@ export async function planDelivery(
   const { policy, unfinished } = withoutRollouts(state, replaced ? [replaced] : []);
   const locked = lockRefusal(unfinished, change);
   if (locked !== null) return refused(locked);
-  const lost = lostServices(change.before, change.after);
+  const lost = lostServices(change);
   const withLoss = (plan: Delivery): Delivery =>
     lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
   const isFlexible = staging?.isImplied === true && staging.isOptional === true && replacement === undefined;
-  const isSmall = isFlexible && (lost?.cutOff.length ?? 0) < 2 && !affectsSeveralRouters(change);
+  const isSmall = isFlexible && targetsOf(change).routers.length < 2;
   if (staging == null || change.steps.length === 0 || isSmall)
     return withLoss(await planAtOnce(state, change, options));
 
@@ -155,21 +109,15 @@ export async function planDelivery(
     unfinished.flatMap(({ rollout, details }) => details.stages[Math.max(1, rollout.stage) - 1] ?? []),
   );
   const fleet = { ...change, ...staging, routers, tested, at: staging.now ? undefined : state.leader.at };
-  const losing = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
-  const cutOff = isFlexible && !canDetectServiceLoss(fleet, losing) ? [] : losing;
   const input = {
     ...fleet,
     policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
-    cutOff,
     retry: options.retry === true,
   };
   const isWanted = isFlexible
     ? hasRouterToTestOn(fleet)
     : policy === null || replacement !== undefined || usesStages(input, { isBlocked: blocked !== null });
-  // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
-  const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
-  if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
-    return withLoss(atOnce);
+  if (!isWanted) return withLoss(await planAtOnce(state, change, options, routers));
   const slip = stageTypoRefusal({ ...fleet, policy });
   if (slip !== null) return refused(slip);
   const failures = replacement?.failures ?? (await readFailures(state));
@@ -196,16 +144,11 @@ export async function planDelivery(
       return withLoss({ staged, warnings });
     }
   } catch (error) {
-    if (!(error instanceof QuorateError)) throw error;
-    const { code, message } = error;
-    const isNew = repeatedChange(failures, change, change.input) === undefined;
-    const isUnstageable = unstageableCodes.includes(code) || (code === 'policy-violation' && isNew);
-    if (!isUnstageable || isWanted) return refused(error);
-    const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
-    return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
+    if (error instanceof QuorateError) return refused(error);
+    throw error;
   }
   const note = 'No stages: the change concerns no router that has connected and stays in service.';
-  return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
+  return withLoss({ ...(await planAtOnce(state, change, options, routers)), note });
 }
 
 function stageStartTimes({ plan }: StagePlan, { after, routers, bakeMs, at }: FleetChange & Pick<Staging, 'bakeMs'>) {
@@ -232,34 +175,9 @@ function withDisabledRefused(routers: readonly RouterView[], { before }: Change)
   return routers.map((view) => (!view.online && isDisabledRouter(held.get(view.id)) ? { ...view, refused } : view));
 }
 
-/** The state as if these rollouts had ended, so that they neither lock entities nor reserve routers. */
-export function withoutRollouts(state: RolloutState, ended: readonly UnfinishedRollout[]): RolloutState {
-  const { policy } = state;
-  const unfinished = state.unfinished.filter((each) => !ended.includes(each));
-  const isOf = (id: string | undefined) => ended.some(({ rollout }) => rollout.id === id || unfinished.length === 0);
-  const used = (policy?.allowance.used ?? []).flatMap((each) =>
-    isOf(each.rollout) ? (each.forMs === null ? [] : { router: each.router, forMs: each.forMs }) : each,
-  );
-  return { ...state, unfinished, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
-}
-
-const unstageableCodes = ['check-failed', 'too-large', 'rollout-running'];
-
 async function readFailures({ client, leader, isOverride }: RolloutState): Promise<readonly FailedChange[]> {
   if (isOverride || (leader.lastRollout ?? leader.rollout) === undefined) return [];
   return (await client.request('rollout.get', {})).rollout?.failures ?? [];
-}
-
-/**
- * The routers that lose all services through their own step, so that a stage can show the harm. Access policies and
- * services are written last. If other routers need those writes to keep a service, stages would cut them off too.
- */
-function cutOffInStages({ before, after }: Change, lost: LostServices | undefined): readonly string[] {
-  if (!lost?.cutOff.length) return [];
-  const early = [...before.filter(({ kind }) => kind !== 'router'), ...routersById(after).values()];
-  const cutOff = lostServices(before, early)?.cutOff ?? [];
-  const forGood = new Set(lost.cutOff);
-  return cutOff.every((id) => forGood.has(id)) ? cutOff : [];
 }
 
 /** For a cluster without a policy: warns about the risks in these stages that a policy would refuse. */
@@ -279,7 +197,7 @@ async function planAtOnce(
   { retry, args, staging, isCopy }: DeliveryOptions,
   known?: readonly RouterView[],
 ): Promise<Delivery> {
-  const { client, leader, policy } = state;
+  const { client, leader, policy, defaultStages: sizes } = state;
   const { before, after } = change;
   const failures = policy?.retry === 'manual' ? await readFailures(state) : [];
   const repetition = repetitionRefusal(repeatedChange(failures, change), { policy, retry });
@@ -287,7 +205,7 @@ async function planAtOnce(
   const limit = policy?.allowance.limit ?? Infinity;
   const firsts = configuredRouters(after);
   for (const id of configuredRouters(before)) firsts.delete(id);
-  const limited = limitedRouters(change);
+  const limited = [...limitedRouters(change), ...cutOffBy(change)];
   if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
   // Stages apply to `create` and `import` too, but those commands have no steps that could be staged.
   const missed = change.steps.length === 0 && !isCopy ? staging : null;
@@ -298,10 +216,12 @@ async function planAtOnce(
   const routers = known ?? (await expectedRouters(client, change));
   const impact = impactOf({ before, after, policy, routers });
   const refusal = policy
-    ? atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster })
-    : staging?.isImplied && stopRefusal({ before, after, routers, sizes: staging.sizes });
+    ? atOnceRefusal(impact, { before, after, policy, routers, args, cluster: leader.cluster })
+    : sizes && stopRefusal({ before, after, routers, sizes });
   if (refusal) return refused(refusal);
-  const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
+  // The loss of services has a warning of its own.
+  const stopped = [...new Set(impact.stopped).difference(new Set(cutOffBy(change)))];
+  const stopping = stopped.length < 2 ? [] : stopped;
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeManualFiles(view) ? view.id : []));
   if (missed && running.length > (policy ?? impliedPolicy({ ...change, ...missed, routers })).allowance.limit)
     return refused(firstConfigsError(running));

@@ -127,7 +127,7 @@ function admitted<Admission>({ unable }: StagePlan, admit: () => Admission): Adm
   }
 }
 
-interface RefusedWrite extends Pick<FleetChange, 'after' | 'routers'> {
+interface RefusedWrite extends Pick<FleetChange, 'before' | 'after' | 'routers'> {
   readonly policy: CurrentPolicy;
   readonly cluster: string;
   readonly args: readonly string[] | undefined;
@@ -158,7 +158,7 @@ function wayOut({ refusal, stopped, changed, isStageable }: Impact, write: Refus
     if (changed.some(fleetOf(write.routers).isOnline)) return inStages;
     return `Wait until one of ${namesText(changed, changed.length)} is online, because a stage needs a router that tries it. ${inStages}`;
   }
-  return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. ${stopRemedy(stopped, write)}`;
+  return `${namesText(stopped, stopped.length)} would be disabled, deleted, or left without a config or any service, which no stage can test. ${stopRemedy(stopped, write)}`;
 }
 
 /** The same command line with other stages, and without the credentials that a URL may contain. */

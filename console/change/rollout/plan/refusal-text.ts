@@ -1,7 +1,9 @@
 /** Text that the refusals of the planner and of the rollout policy share. Pure. */
 
 import { pauseText } from '../../../../messaging/rules/rollout/events.js';
+import { cutOffBy } from '../../../../messaging/rules/rollout/lost-services.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
+import type { Models } from '../../../../messaging/rules/rollout/targets.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
@@ -21,17 +23,21 @@ export const enforced = (policy: FleetChange['policy']) => (policy?.isImplied ? 
 export const noStagesFlags = (policy: FleetChange['policy']): string =>
   enforced(policy) ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
 
-export function tooManyStoppedError(
-  routers: readonly string[],
-  input: Pick<FleetChange, 'after' | 'policy' | 'routers'>,
-): QuorateError {
+export function tooManyStoppedError(routers: readonly string[], input: Omit<FleetChange, 'sizes'>): QuorateError {
   const names = namesText(routers, routers.length);
+  const counted = `${routers.length} ${nounOf(routers, input.routers)}s`;
+  const what = areCutOff(routers, input)
+    ? `leaves ${counted} without any service`
+    : `disables or deletes ${counted}, or takes a config from them`;
   return new QuorateError(
     'check-failed',
-    `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
+    `the change ${what} (${names}); no stage could notice if that does harm`,
     `Nothing was changed. ${stopRemedy(routers, input)}`,
   );
 }
+
+const areCutOff = (routers: readonly string[], change: Models): boolean =>
+  new Set(cutOffBy(change)).isSupersetOf(new Set(routers));
 
 export function firstConfigsError(routers: readonly string[]): QuorateError {
   return new QuorateError(
@@ -45,14 +51,14 @@ export function firstConfigsError(routers: readonly string[]): QuorateError {
  * The advice on how to stop routers on purpose. It suggests no override, which would also remove the stages from the rest of
  * the change.
  */
-export function stopRemedy(
-  stopped: readonly string[],
-  { after, policy }: Pick<FleetChange, 'after' | 'policy'>,
-): string {
+export function stopRemedy(stopped: readonly string[], change: Models & Pick<FleetChange, 'policy'>): string {
+  const { after, policy } = change;
   const remaining = routersById(after);
   const deleted = stopped.filter((id) => !remaining.has(id));
   if (deleted.length > 0)
     return `To remove ${namesText(deleted, deleted.length)} for good, let an administrator run \`quorate routers retire ID\` for each, and then repeat the command.`;
+  if (areCutOff(stopped, change))
+    return `Check the roles of the access policies, the services and the routers. If the loss is intended, make that change separately, with ${noStagesFlags(policy)}.`;
   const how =
     policy && enforced(policy)
       ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`

@@ -12,6 +12,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../../messaging/contents/stored-plan.js';
 import { type InheritedWrite, withInheritance } from '../../../../messaging/rules/rollout/inheritance.js';
+import { cutOffBy } from '../../../../messaging/rules/rollout/lost-services.js';
 import {
   handlesType,
   ignoresSuccessor,
@@ -64,8 +65,6 @@ export interface Replacement {
 
 export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
-  /** The routers that their own step leaves without any service. */
-  readonly cutOff?: readonly string[];
   readonly replacement?: Replacement;
   /** Whether the holders of a replaced rollout's data keep their stages, instead of all going first. */
   readonly returnsHolders?: boolean;
@@ -121,10 +120,15 @@ export function planStages(given: StageInput): StagePlan | null {
   const appliedOf = (id: string) => reportIn(id, fleet.appliedOf(id));
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
   const targets = targetsOf(input);
-  const stops = (id: string): boolean => targets.stops(id, ignoresSuccessor(appliedOf, input.policy != null));
+  const cutOff = new Set(cutOffBy(input));
+  const stops = (id: string): boolean =>
+    cutOff.has(id) || targets.stops(id, ignoresSuccessor(appliedOf, input.policy != null));
   // Only a policy protects an offline router from being stopped.
   const counts = input.policy ? isInService : isOnline;
   if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !stops(id)))) return null;
+  const stopped = all.filter((id) => isInService(id) && stops(id));
+  if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
+    throw tooManyStoppedError(stopped.filter(counts), input);
   const canTakePart = (id: string): boolean => {
     const applied = appliedOf(id);
     if (applied === undefined || targets.changedTypesOf(id).some((type) => ignores(id, type))) return false;
@@ -149,24 +153,14 @@ export function planStages(given: StageInput): StagePlan | null {
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const best = bestFirst(affected.filter(canTakePart), input, { trials, ruleTrials, appliedOf, sharedOf });
-  const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
-  const losers = best.filter((id) => cutOff.has(id));
-  const candidates = [...new Set([...losers, ...best])];
+  const candidates = bestFirst(affected.filter(canTakePart), input, { trials, ruleTrials, appliedOf, sharedOf });
   // Under a policy, offline routers go last, when others have tried their data.
   const away = input.policy ? [] : all.filter((id) => staged.has(id) && !views.get(id)?.online && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
   const sized = chooseStages(input, { all, candidates, away, bystanders });
   if (input.sizes[0]?.type === 'selector') refuseUncheckedStage(input.sizes[0].text, new Set(sized[0]), trials, atOnce);
   const chosen = withExposedFirst(sized, candidates, input);
-  const stopped = all.filter((id) => isInService(id) && stops(id));
-  if (stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
-    throw tooManyStoppedError(stopped.filter(counts), input);
-  const ordered = withLoserFirst(
-    splitStages(chosen, candidates, input, ruleTrials),
-    losers.filter((id) => !targets.has(id)),
-    cutOff,
-  );
+  const ordered = splitStages(chosen, candidates, input, ruleTrials);
   const isUrgent = (id: string) =>
     input.undoes && canTakePart(id) && needsUndoFirst(appliedOf(id), targets.changedTypesOf(id));
   const hurried = withFirst(new Set([...(ordered[0] ?? []), ...affected.filter(isUrgent)]), ordered);
@@ -343,12 +337,6 @@ function withFirst(first: ReadonlySet<string>, stages: readonly (readonly string
   const planned = new Set(stages.flat());
   const later = stages.map((stage) => stage.filter((id) => !first.has(id)));
   return [[...first].filter((id) => planned.has(id)), ...later].filter(({ length }) => length > 0);
-}
-
-/** Adds a router that loses its services to the first stage, because the canaries of a config do not test that loss. */
-function withLoserFirst(stages: string[][], [loser]: readonly string[], cutOff: ReadonlySet<string>): string[][] {
-  if (loser === undefined || stages[0]?.some((id) => cutOff.has(id))) return stages;
-  return [[loser], ...stages.map((stage) => stage.filter((id) => id !== loser))].filter(({ length }) => length > 0);
 }
 
 /** Gives each step its stage. A step never comes before an earlier step that it depends on. */

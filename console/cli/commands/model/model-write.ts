@@ -128,6 +128,7 @@ const modelDeleteCommand = defineSessionCommand({
     requestId: requestIdSetting,
     overridePolicy: overrideSetting,
     message: messageSetting,
+    ...noStagesSettings,
     ...waitSettings,
     ...clientSettings,
   },

@@ -20,7 +20,7 @@ const changesShownMax = 10;
 const policySettings = {
   stages: {
     ...stageSettings.stages,
-    describe: 'For `set`: the largest stages, such as 1,25%,100%',
+    describe: 'For `set`: the largest stages, such as 1,25%,100%; none turns even the default policy off',
     defaultText: undefined,
   },
   bakeMs: {
@@ -44,7 +44,7 @@ export const rolloutPolicyCommand = defineCommand({
   path: ['rollout', 'policy'],
   summary: 'Show, set or clear the limit on how many routers one change can reach',
   description:
-    'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many routers in one bake time as the first stage has. An offline router counts for a day. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy.',
+    'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many routers in one bake time as the first stage has. An offline router counts for a day. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy. `clear` returns to the default one, which judges each change by itself, and which any writer may waive.',
   changes: (words) => words.includes('set') || words.includes('clear'),
   args: {
     action: argument({ placeholder: 'ACTION', describe: 'What to do; `show` if omitted', ...choiceValue(actions) }),
@@ -54,7 +54,7 @@ export const rolloutPolicyCommand = defineCommand({
     'One router first, then a quarter, then all':
       'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 5%',
     'The policy, and who has changed it': 'quorate rollout policy show',
-    'Remove the limit': 'quorate rollout policy clear',
+    'Return to the default policy': 'quorate rollout policy clear',
   },
   async run(context, { action = 'show', ...given }) {
     const { out } = context;
@@ -74,27 +74,26 @@ export const rolloutPolicyCommand = defineCommand({
       );
       const { current = null, changes = [] } = view ?? {};
       if (out.json) return out.printJson({ current, changes });
-      const done = `${out.style('good', '✔')} The rollout policy is ${action === 'set' ? 'set' : 'cleared'}${inTarget(context)}`;
+      const isOff = changes[0]?.isOff === true;
+      const done = `${out.style('good', '✔')} The rollout policy is ${isOff ? 'off' : action === 'set' ? 'set' : 'cleared'}${inTarget(context)}`;
       const lines =
         action === 'show'
-          ? [...stateLines(context, current), ...changeLines(changes)]
-          : [done, ...stateLines(context, current)];
+          ? [...stateLines(context, current, isOff), ...changeLines(changes)]
+          : [done, ...stateLines(context, current, isOff)];
       out.print(lines.join('\n'));
     });
   },
 });
 
-function policyOf({
-  stages,
-  bakeMs = defaultBakeMs,
-  tolerate,
-  spread,
-  retry,
-}: SettingValues<typeof policySettings>): RolloutPolicy {
+function policyOf({ stages, bakeMs, tolerate, spread, retry }: SettingValues<typeof policySettings>): RolloutPolicy {
   if (stages === undefined) throw usageError('--stages is missing', 'Give, for example, --stages 1,25%,100%.');
+  if (stages === null) {
+    if ([bakeMs, tolerate, spread, retry].every((each) => each === undefined)) return { stages: 'none', bakeMs: 0 };
+    throw usageError('`--stages none` takes no other settings', 'Give it alone, or give stages.');
+  }
   const policy = {
-    stages: [...(stages ?? []).map(({ text }) => text), '100%'].join(),
-    bakeMs,
+    stages: [...stages.map(({ text }) => text), '100%'].join(),
+    bakeMs: bakeMs ?? defaultBakeMs,
     tolerate,
     spread,
     retry,
@@ -121,10 +120,16 @@ async function policyForFleet(
   return policyOf({ ...given, stages });
 }
 
-function stateLines(context: CommandContext, current: PolicyView['current']): readonly string[] {
+function stateLines(context: CommandContext, current: PolicyView['current'], isOff: boolean): readonly string[] {
+  if (isOff)
+    return [
+      'No policy is in force, so a change reaches all routers at once unless its writer asks for stages.',
+      `  Return to the default policy: ${followUp(context, 'rollout policy clear')}`,
+    ];
   if (current === null)
     return [
-      'No rollout policy is set. Commands use their default stages, but any client can change all routers at once.',
+      'No rollout policy is set, so the default one applies: a change of several working routers needs stages.',
+      '  Any writer may waive that with `--stages none`, but not a policy that is set.',
       `  Set one: ${followUp(context, 'rollout policy set --stages 1,25%,100% --bake 1m')}`,
     ];
   const { limit, used } = current.allowance;
@@ -143,8 +148,8 @@ function changeLines(changes: PolicyView['changes']): readonly string[] {
   const lines = changes
     .slice(0, changesShownMax)
     .map(
-      ({ at, by, policy }) =>
-        `  ${formatTime(at)}  ${by} ${policy === null ? 'cleared it' : `set ${clean(policyText(policy))}`}`,
+      ({ at, by, policy, isOff }) =>
+        `  ${formatTime(at)}  ${by} ${policy ? `set ${clean(policyText(policy))}` : isOff ? 'turned it off' : 'cleared it'}`,
     );
   return lines.length === 0 ? [] : ['', 'Changes', ...lines];
 }

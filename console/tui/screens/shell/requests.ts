@@ -52,6 +52,7 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, planning: Pl
     timeoutMs,
     requestId: 'requestId' in request ? request.requestId : undefined,
     overridePolicy: 'overridePolicy' in request ? request.overridePolicy : undefined,
+    stages: 'stages' in request ? request.stages : planning.defaultStages === undefined ? undefined : ('none' as const),
     node: 'node' in request ? request.node : undefined,
   };
   if (request.verb === 'operation.plan') {

@@ -160,7 +160,8 @@ export function takeChecked(state: State, { number, outcome }: MessageOf<'write-
   }
   if ('settled' in outcome.value) return judge(state, dialog, outcome.value.settled);
   const exceedsPolicy = outcome.value.forbidden !== undefined;
-  const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
+  const { needsStages } = outcome.value;
+  const shown = { ...dialog, exceedsPolicy, needsStages, phase: { step: 'shown', reach: outcome.value } } as const;
   if (hasDefaultStages(state, outcome.value) && offersStages(shown) && shown.entityKind === 'config')
     return beginStages(state, shown);
   if (exceedsPolicy && state.access === 'deploy') {
@@ -205,7 +206,9 @@ function write(state: State, dialog: ChangeOverlay, requestId: string): Step<Sta
   const wanted = writeOf(dialog);
   if (wanted === null) return [state, []];
   const override = dialog.exceedsPolicy && { overridePolicy: state.cluster };
-  const request: Request = { ...wanted, ...override, number: dialog.number, requestId };
+  // The operator has seen the stages of the edit, and has returned to save it without them.
+  const waiver = dialog.needsStages && ({ stages: 'none' } as const);
+  const request: Request = { ...wanted, ...override, ...waiver, number: dialog.number, requestId };
   const isRetry = dialog.phase.step === 'refused';
   const writing = withDialog(state, dialog, {
     phase: { step: 'writing', since: state.now, requestId, isRetry },

@@ -1,7 +1,6 @@
 import { isUncertainAfter } from '../../../../messaging/clients/api/may-be-done.js';
 import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
-import type { ApiResult } from '../../../../messaging/wire/schemas/api.js';
 import type { CheckedUndo } from '../../../change/write/dialogs.js';
 import { type Confirmation, confirmationFor } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
@@ -139,7 +138,7 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
   return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
 }
 
-function undo(state: State, dialog: UndoOverlay, known: ApiResult<'model.plan-undo'>, requestId: string): Step<State> {
+function undo(state: State, dialog: UndoOverlay, known: CheckedUndo, requestId: string): Step<State> {
   const isRetry = dialog.phase.step === 'refused';
   const phase = { step: 'undoing', plan: known, since: state.now, requestId, isRetry } as const;
   const request = {
@@ -148,6 +147,7 @@ function undo(state: State, dialog: UndoOverlay, known: ApiResult<'model.plan-un
     number: dialog.number,
     requestId,
     shown: known,
+    ...(known.hasStages && ({ stages: 'none' } as const)),
     ...(known.exceedsPolicy && { overridePolicy: state.cluster }),
   } as const;
   return [withDialog(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request, isRetry }]];

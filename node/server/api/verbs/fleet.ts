@@ -77,7 +77,7 @@ export function routerVerbs({ replica, routerService }: Serving, counter: Report
 export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
-  { policy, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
+  { policy, changeGuard, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
   counter: ReportCounter,
   { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
@@ -127,6 +127,7 @@ export function rolloutVerbs(
       const plan = await planOf({ plan: inline, storedPlan }, context.isDeployKey);
       const message = messageOf(context);
       refuseUndeliverable(plan);
+      if (!stagedRollouts.has(params.id)) await changeGuard.checkPlan(context, plan);
       return stagedRollouts.start(
         leading(context),
         { ...params, plan, ...(message !== undefined && { message }) },

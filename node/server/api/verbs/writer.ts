@@ -10,6 +10,7 @@ import { EntityWrites, partOfStamp } from '../../changes/entity-writes.js';
 import { ReferenceGuard } from '../../changes/reference-guard.js';
 import type { Context } from '../../context/index.js';
 import type { KeyRegister } from '../../fleet/enrolment/register.js';
+import { ChangeGuard } from '../../fleet/rollouts/change-guard.js';
 import { PolicyGuard } from '../../fleet/rollouts/policy-guard.js';
 import { DeployGuard } from '../deploy-guard.js';
 import type { Serving } from './serving.js';
@@ -24,6 +25,12 @@ export function createWriter(context: Context, { replica, routerService, meta }:
     clock,
     events,
     reports: () => routerService().reports,
+  });
+  const changeGuard = new ChangeGuard({
+    model: storage.model,
+    replica,
+    policy,
+    viewsOf: (ids) => routerService().viewsOf(ids),
   });
   const references = new ReferenceGuard(storage.model, () => routerService().reports.presence);
   const writes = new EntityWrites(
@@ -84,6 +91,7 @@ export function createWriter(context: Context, { replica, routerService, meta }:
 
   return {
     policy,
+    changeGuard,
     references,
     schemas: writes.schemas,
     deployGuard,

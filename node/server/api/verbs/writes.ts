@@ -22,10 +22,12 @@ import type { Serving } from './serving.js';
 import type { Writer } from './writer.js';
 
 export function writeVerbs({ position }: Serving, writer: Writer) {
-  const { currentGuard, stamp, propose, write, resultOf } = writer;
+  const { currentGuard, changeGuard, stamp, propose, write, resultOf } = writer;
 
-  async function writeAs({ isDeployKey }: RequestContext, command: EntityCommand): Promise<ApiResult<'model.create'>> {
-    return write(isDeployKey ? (await currentGuard()).command(command) : command);
+  async function writeAs(context: RequestContext, given: EntityCommand): Promise<ApiResult<'model.create'>> {
+    const command = context.isDeployKey ? (await currentGuard()).command(given) : given;
+    if (changeGuard.concerns(context, command)) await changeGuard.checkWrites(context, [command]);
+    return write(command);
   }
 
   return {
@@ -33,6 +35,7 @@ export function writeVerbs({ position }: Serving, writer: Writer) {
     'model.import': async ({ entity }, context) => {
       const command = prepareImport(entity, stamp(context));
       if (context.isDeployKey) (await currentGuard()).command(command);
+      if (changeGuard.concerns(context, command)) await changeGuard.checkWrites(context, [command]);
       const outcome = await propose(command);
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);
@@ -49,7 +52,7 @@ const pagePauseMaxMs = 30_000;
 export function undoVerbs(
   { storage }: Context,
   { replica, routerService }: Serving,
-  { policy, references, schemas, deployGuard, stamp, write }: Writer,
+  { policy, changeGuard, references, schemas, deployGuard, stamp, write }: Writer,
   repeats: Idempotency,
   history: History,
 ) {
@@ -92,6 +95,7 @@ export function undoVerbs(
           ? (references.refusalOf(undo.commands.map(pendingWriteOf)) ?? policy.refusalOfAll(undo.commands))
           : null;
         if (refusal !== null) throw refusal;
+        if (undo.plan.mayRun) await changeGuard.checkWrites(context, commands, true);
         return runUndo({ ...undo, commands }, (command) => write(command, true));
       }),
   } satisfies Partial<ApiHandlers>;

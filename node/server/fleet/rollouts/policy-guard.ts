@@ -16,7 +16,7 @@ import {
 import { allowanceRefusal, isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { repeatedChange, repetitionRefusal } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { afterWrites } from '../../../../messaging/rules/rollout-policy/pending-writes.js';
-import { checkPolicy, policyText } from '../../../../messaging/rules/rollout-policy/settings.js';
+import { checkPolicy, policyChangeText } from '../../../../messaging/rules/rollout-policy/settings.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
 import { windowsOf } from '../../../../messaging/wire/kinds/window.js';
@@ -32,6 +32,7 @@ import {
   allowanceAt,
   configsOf,
   type EntityCommand,
+  isGateRaised,
   limitedBy,
   type ModelStore,
   mayChangeRouters,
@@ -72,24 +73,26 @@ export class PolicyGuard {
   }
 
   view(): PolicyView {
-    return { current: this.#current(), changes: [...policyChanges(this.#deps.model)] };
+    return { current: this.current(), changes: [...policyChanges(this.#deps.model)] };
   }
 
-  /** @throws QuorateError `usage` | `paused` */
-  async set(replica: Replica, policy: RolloutPolicy | null, { requestId, from }: RequestContext): Promise<PolicyView> {
+  /** @throws QuorateError `usage` | `paused` | `gate-closed` */
+  async set(replica: Replica, given: RolloutPolicy | null, { requestId, from }: RequestContext): Promise<PolicyView> {
     const { model, clock, events } = this.#deps;
+    const isOff = given !== null && parseStages(given.stages) === null;
+    const policy = isOff ? null : given;
     if (policy !== null) checkPolicy(policy);
     await readBarrier(replica);
+    if (isOff && !isGateRaised(model, 'default-policy'))
+      throw new QuorateError(
+        'gate-closed',
+        'the default rollout policy can be turned off only after all controllers run 0.14.0, and their upgrade is final',
+        'Nothing was changed. Until then, the leader does not enforce it.',
+      );
     if (policyChanges(model).some((change) => change.requestId === requestId)) return this.view();
-    const change = { requestId, at: clock.now(), by: from, policy };
+    const change = { requestId, at: clock.now(), by: from, policy, ...(isOff && { isOff }) };
     const { index } = await propose(unlessPaused(replica, model), { type: 'policy.put', change });
-    events.cluster('rollout.policy.changed', {
-      index,
-      message:
-        policy === null
-          ? `${from} cleared the rollout policy`
-          : `${from} set the rollout policy: ${policyText(policy)}`,
-    });
+    events.cluster('rollout.policy.changed', { index, message: `${from} ${policyChangeText(change)}` });
     return this.view();
   }
 
@@ -118,7 +121,7 @@ export class PolicyGuard {
 
   /** Judges several writes together, so that they are not cut off halfway. */
   refusalOfAll(commands: readonly EntityCommand[]): QuorateError | null {
-    const policy = commands.some(isJudged) ? this.#current() : null;
+    const policy = commands.some(isJudged) ? this.current() : null;
     return policy && allowanceRefusal(policy.allowance, limitedBy(this.#deps.model, commands, this.#isInService));
   }
 
@@ -131,7 +134,7 @@ export class PolicyGuard {
     failures: StagedRollout['failures'],
     isOverridden: boolean,
   ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {
-    const policy = this.#current();
+    const policy = this.current();
     const change = this.changeOf(rollout.plan);
     const repeated = repeatedChange(failures ?? [], change, rollout.input);
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
@@ -239,7 +242,7 @@ export class PolicyGuard {
     );
   }
 
-  #current(): CurrentPolicy | null {
+  current(): CurrentPolicy | null {
     const { model, clock } = this.#deps;
     const policy = policyOf(model);
     return policy && { ...policy, allowance: allowanceAt(model, policy, this.#limitOf(policy), clock.now()) };

@@ -53,7 +53,7 @@ export function untriedWritesOf(stage: Stage) {
 /**
  * `holders` are the routers that run staged or untried data of the replaced rollout. A config has room for only one set of
  * staged data, so each of its routers either gets the new data first, or returns to the stable data.
- * @param inherits whether the gate `rollout-inheritance` is raised
+ * @param inherits whether the gate `leader-rollouts` is raised
  * @throws QuorateError `invalid-request` if the plan would leave staged data behind, take it from a router that may need it, or
  * skip a canary
  */

@@ -115,7 +115,7 @@ export class RolloutDriver {
       const drive = params.drive ?? { timeoutMs, detach: true, untilStage: stage };
       rollout = await this.#store.update(leading, rollout, {
         drivers: [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax),
-        drive: this.#canPause ? { ...drive, detach: true } : drive,
+        drive: this.isGateRaised ? { ...drive, detach: true } : drive,
         waiting: undefined,
         ...(leading.isNow && { now: true }),
         ...((!isMoving(rollout) || rollout.waiting) && {
@@ -146,17 +146,13 @@ export class RolloutDriver {
         return drive && isMoving(rollout)
           ? this.#store.update(leading, rollout, { drive: { ...drive, detach: false }, drivers: [] })
           : rollout;
-      if (this.#canPause) return this.#store.update(leading, rollout, { pausedBy: leading.by });
+      if (this.isGateRaised) return this.#store.update(leading, rollout, { pausedBy: leading.by });
       throw new QuorateError(
         'gate-closed',
         'a rollout can be paused only after all controllers run 0.14.0, and their upgrade is final',
         'Interrupt the command that follows the rollout, or undo the rollout with `quorate rollout abort`.',
       );
     });
-  }
-
-  get #canPause(): boolean {
-    return isGateRaised(this.#storage.model, 'rollout-pause');
   }
 
   end(leading: LeaderContext, { as, reason, unlessFailing }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
@@ -192,7 +188,9 @@ export class RolloutDriver {
           failures: this.failuresOf(stalled, leading),
           allowsReturn: allowsReturn(rollout),
           ...(mayReplace &&
-            this.inherits && { untried: untriedWritesOf(stalled).map(({ router, at }) => ({ router, write: at })) }),
+            this.isGateRaised && {
+              untried: untriedWritesOf(stalled).map(({ router, at }) => ({ router, write: at })),
+            }),
         },
       }),
     };
@@ -216,7 +214,7 @@ export class RolloutDriver {
   }
 
   /**
-   * Until the gate `rollout-pause` is raised, a command of 0.13.0 moves its rollout with its polls, and can stop it by ending.
+   * Until the gate `leader-rollouts` is raised, a command of 0.13.0 moves its rollout with its polls, and can stop it by ending.
    * It leaves a rollout that waits for a window to the leader.
    */
   async #driveForPoll(leading: LeaderContext): Promise<void> {
@@ -246,8 +244,9 @@ export class RolloutDriver {
     return judgedAgainInMs(rollout, this.#last?.judged?.progress, { sinceStepMs, at: this.#clock.now() });
   }
 
-  get inherits(): boolean {
-    return isGateRaised(this.#storage.model, 'rollout-inheritance');
+  /** Whether the record may have the fields that 0.13.0 does not know. */
+  get isGateRaised(): boolean {
+    return isGateRaised(this.#storage.model, 'leader-rollouts');
   }
 
   /**
@@ -258,7 +257,7 @@ export class RolloutDriver {
     const rollout = this.#store.find(this.id);
     if (rollout?.state !== 'running') return undefined;
     const hasStalled = !this.isDriven(rollout) || isPaused(rollout) || rollout.waiting !== undefined;
-    if (!hasStalled && !(evenIfMoving && this.inherits)) return undefined;
+    if (!hasStalled && !(evenIfMoving && this.isGateRaised)) return undefined;
     return { rollout, plan: this.#store.planOf(rollout), model: this.#storage.model };
   }
 

@@ -19,7 +19,7 @@ import {
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { readBarrier } from '../../../member/callers/requests.js';
 import type { Clock } from '../../../member/clock.js';
-import { endedRollouts, failedChanges, type ModelStore, policyOf } from '../../../model/index.js';
+import { endedRollouts, failedChanges, isDefaultPolicyOff, type ModelStore, policyOf } from '../../../model/index.js';
 import type { EventPublisher } from '../../publish/events.js';
 import { watchedByReplacement } from './cut-off.js';
 import { Neighbours } from './neighbours.js';
@@ -53,7 +53,7 @@ export class StagedRollouts {
     this.#neighbours = new Neighbours({ storage, clock, store: this.#store, isDriven });
   }
 
-  summary(): Pick<NodeStatus, 'rollout' | 'rollouts' | 'lastRollout' | 'rolloutPolicy'> {
+  summary(): Pick<NodeStatus, 'rollout' | 'rollouts' | 'lastRollout' | 'rolloutPolicy' | 'defaultPolicyOff'> {
     const { model } = this.#storage;
     const all = this.#store.unfinished();
     const rollouts = all.map((rollout) => this.#summaryOf(rollout, all));
@@ -63,6 +63,7 @@ export class StagedRollouts {
       ...(rollouts.length > 0 && { rollout: rollouts[0], rollouts }),
       ...(isNewest && { lastRollout: endOfRollout(last) }),
       rolloutPolicy: policyOf(model),
+      ...(isDefaultPolicyOff(model) && { defaultPolicyOff: true }),
     };
   }
 
@@ -84,6 +85,10 @@ export class StagedRollouts {
         waiting: rollout.waiting.slice(0, 1).map((each) => ({ ...each, routers: each.routers.slice(0, 3) })),
       }),
     };
+  }
+
+  has(id: string): boolean {
+    return this.#store.find(id) !== undefined;
   }
 
   /** Empty unless the rollout is unfinished. */
@@ -125,7 +130,7 @@ export class StagedRollouts {
       replaced,
       inherited,
       holders,
-    } = stalled ? replacementOf(stalled, asked, former.inherits) : {};
+    } = stalled ? replacementOf(stalled, asked, former.isGateRaised) : {};
     // The leader cannot edit a stored plan.
     if (plan !== asked && storedPlan !== undefined) throw skippedCanaryError();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);

@@ -1,12 +1,12 @@
 /** Which changes the default stages guard. */
+
 import test from 'ava';
 import {
-  canDetectServiceLoss,
   hasRouterToTestOn,
   impliedPolicy,
   stopRefusal,
 } from '../../../../../console/change/rollout/plan/default-stages.js';
-import { type StageFlags, stagingOf } from '../../../../../console/change/rollout/plan/stage-flags.js';
+import { defaultStagesOf, type StageFlags, stagingOf } from '../../../../../console/change/rollout/plan/stage-flags.js';
 import { builtInStages, parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../../messaging/wire/schemas/router.js';
@@ -60,17 +60,6 @@ for (const [fleet, isStaged, mayAllStop] of fleets)
     }
   });
 
-test('a loss of services is staged only if it hits several routers, of which one reports', (t) => {
-  const shows = (fleet: readonly Kind[], ...cutOff: string[]) =>
-    canDetectServiceLoss(
-      changeIn(fleet, () => []),
-      cutOff,
-    );
-  t.true(shows(['agent', 'withoutReports'], 'edge-0', 'edge-1'));
-  t.false(shows(['agent', 'withoutReports'], 'edge-0'));
-  t.false(shows(['withoutReports', 'withoutReports'], 'edge-0', 'edge-1'));
-});
-
 test('the first default stage is measured among the online routers, and has at least one', (t) => {
   const change = changeIn(['agent', 'agent', 'agent', 'agent', 'offline', 'offline'], () => []);
   const limitOf = (stages: string) => impliedPolicy({ ...change, sizes: parseStages(stages) ?? [] }).allowance.limit;
@@ -79,8 +68,9 @@ test('the first default stage is measured among the online routers, and has at l
 
 test('a flag wins over a policy, and a policy over the default stages', (t) => {
   const policy = { stages: '2,100%', bakeMs: 7, allowance: { limit: 2, used: [] } };
-  const chosen = (flags: Partial<StageFlags>, current: typeof policy | null = null) => {
-    const staging = stagingOf({ retry: false, ...flags }, current);
+  const chosen = (flags: Partial<StageFlags>, current: typeof policy | null = null, defaultPolicyOff = false) => {
+    const defaultStages = defaultStagesOf(flags, { rolloutPolicy: current, defaultPolicyOff });
+    const staging = stagingOf({ retry: false, ...flags }, { policy: current, defaultStages });
     return staging && [staging.sizes.map(({ text }) => text).join(), staging.bakeMs, staging.isImplied];
   };
   const defaults = { defaultStages: parseStages('3'), defaultBakeMs: 5 };
@@ -97,5 +87,7 @@ test('a flag wins over a policy, and a policy over the default stages', (t) => {
     { stages: null, tolerate: '1' },
   ])
     t.is(chosen(off), null);
+  t.is(chosen({}, null, true), null);
+  t.deepEqual(chosen(defaults, null, true), ['3', 5, true]);
   t.throws(() => chosen({ defaultStages: null, untilStage: 1 }), { code: 'usage' });
 });

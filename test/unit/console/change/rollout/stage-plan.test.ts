@@ -1,9 +1,10 @@
 /** How a change is divided into stages. */
+
 import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../../../console/change/flows/edits.js';
 import type { Step } from '../../../../../console/change/reconcile/step.js';
 import { planStages } from '../../../../../console/change/rollout/plan/stage-plan.js';
-import { parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
+import { builtInStages, parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import type { RouterView } from '../../../../../messaging/wire/schemas/router.js';
 import { able, changeOf, config, entity, reporting, router } from '../../../../system/rollouts/plan-fixtures.js';
@@ -175,9 +176,10 @@ test('an update keeps its stages if it points routers at another config', (t) =>
     waitTimeoutMs: 1,
   };
   const update = { kind: 'router', patch: { spec: { configs: ['new'] } } };
-  t.is(stagingOfEdits(given, [update]), null);
-  t.like(stagingOfEdits(given, [update, update]), { isDefault: true });
-  t.like(stagingOfEdits({ ...given, stages: [] }, [update]), { isDefault: false });
+  const policies = { policy: null, defaultStages: builtInStages };
+  t.is(stagingOfEdits(given, [update], policies), null);
+  t.like(stagingOfEdits(given, [update, update], policies), { isDefault: true });
+  t.like(stagingOfEdits({ ...given, stages: [] }, [update], policies), { isDefault: false });
 });
 
 test('the next version of a type is rolled out in stages, first to an agent that has a rule for it', (t) => {
@@ -189,7 +191,7 @@ test('the next version of a type is rolled out in stages, first to an agent that
   const withoutRule = (count: number) => ready.map((view, at) => (at < count ? agent(view.id, 'web.v1') : view));
   t.like(planOf(fleet, swap, withoutRule(1), '1'), { plan: { stages: [['edge-2']] }, stopped: ['edge-1'] });
   t.throws(() => planOf(fleet, swap, withoutRule(2), '1'), { message: /2 online routers, or takes a config/ });
-  t.throws(() => planOf(fleet, swap, withoutRule(12), '1'), { message: /a rule of the agent/ });
+  t.throws(() => planOf(fleet, swap, withoutRule(12), '1'), { message: /takes a config from them/ });
 });
 
 test('a stage can name its routers', (t) => {

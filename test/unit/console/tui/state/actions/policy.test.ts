@@ -58,10 +58,10 @@ test('an edit that exceeds the policy is saved at once only by an override', (t)
   t.like(requestAfter(returned, `override ${cluster}`), { verb: 'model.update', overridePolicy: cluster });
 });
 
-test('the Rollout screen shows the policy, or that there is none', (t) => {
+test('the Rollout screen shows a policy that is set', (t) => {
   const frame = (state: State) => frameOf(stateAfter(state, ...keys('f')));
   t.regex(frame(under(policy)), /Rollout policy: stages 2,100%, bake 5 s, spread site/);
-  t.regex(frame(under(null)), /No rollout policy/);
+  t.notRegex(frame(under(null)), /policy/);
   t.notRegex(frame(under(undefined)), /policy/);
 });
 

@@ -1,11 +1,14 @@
 /** Finds the routers that a change takes services from. Access policies give a router its services. Pure. */
 
-import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
-import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
-import { haveSameLinks, isEntity, ModelGraph } from '../../../../messaging/wire/model/graph.js';
-import type { Entity } from '../../../../messaging/wire/schemas/model.js';
-import { byText, plural } from '../../../presentation/format.js';
+import { memoized } from '../../util/memoize.js';
+import { byText, plural } from '../../util/words.js';
+import { isDisabledRouter } from '../../wire/kinds/router.js';
+import { entityKey } from '../../wire/model/entity-key.js';
+import { haveSameLinks, isEntity, ModelGraph } from '../../wire/model/graph.js';
+import type { Entity } from '../../wire/schemas/model.js';
+import type { PendingWrite } from '../rollout-policy/pending-writes.js';
+import { namesText } from './reports.js';
+import type { Models } from './targets.js';
 
 export interface LostServices {
   /** The routers that lose a service. One that is disabled or deleted is stopped, and is not listed. */
@@ -19,7 +22,23 @@ export interface LostServices {
 /** The kinds that decide which services a router has. */
 export const accessKinds: readonly string[] = ['router', 'policy', 'service'];
 
-export function lostServices(before: readonly Entity[], after: readonly Entity[]): LostServices | undefined {
+/** Whether a write can take a service from a router that stays enabled. */
+export function mayTakeServices({ type, kind, patch: { spec = {} } }: PendingWrite): boolean {
+  if (type === 'deleted') return kind === 'policy' || kind === 'service';
+  return type === 'updated' && (kind === 'policy' || (accessKinds.includes(kind) && 'roleAttributes' in spec));
+}
+
+/** The result is computed once for each pair of models. */
+export const lostServices = ({ before, after }: Models): LostServices | undefined => lossFrom(before)(after).lost;
+
+const lossFrom = memoized((before: readonly Entity[]) =>
+  memoized((after: readonly Entity[]) => ({ lost: lossBetween(before, after) })),
+);
+
+export const cutOffBy = (change: Models): readonly string[] => lostServices(change)?.cutOff ?? [];
+
+function lossBetween(before: readonly Entity[], after: readonly Entity[]): LostServices | undefined {
+  if (!before.some(({ kind }) => kind === 'policy')) return undefined;
   const old = accessPart(before);
   const next = accessPart(after);
   const isKept = ([key, entity]: [string, Entity]): boolean => {

@@ -1,7 +1,8 @@
-/** Which changes take services from routers, and which routers try such a change first. */
+/** Which changes take services from routers, and which of them are refused. */
+
 import test from 'ava';
-import { lostServices } from '../../../../../console/change/rollout/plan/lost-services.js';
 import { planWithinPolicy } from '../../../../../console/change/rollout/plan/policy.js';
+import { lostServices } from '../../../../../messaging/rules/rollout/lost-services.js';
 import { parseStages } from '../../../../../messaging/rules/rollout/stage-sizes.js';
 import type { Entity } from '../../../../../messaging/wire/schemas/model.js';
 import { able, changeOf, config, entity } from '../../../../system/rollouts/plan-fixtures.js';
@@ -38,18 +39,15 @@ const table: readonly (readonly [change: string, after: readonly Entity[], loss:
 ];
 for (const [change, after, loss] of table)
   test(`${change} takes ${loss === undefined ? 'no service' : 'services'} away`, (t) => {
-    const lost = lostServices(model, after);
+    const lost = lostServices({ before: model, after });
     t.is(lost && `${lost.routers} lose ${lost.services}; ${lost.cutOff} all`, loss);
   });
 
-test('the first stage has a router that loses all services, and the policy admits the plan', (t) => {
+test('a router that loses all services counts as stopped', (t) => {
   const policy = { stages: '1,100%', bakeMs: 1, allowance: { limit: 1, used: [] } };
   const fleet = { routers: [...'abcd'].map((id) => able(id)), sizes: parseStages(policy.stages) ?? [], bakeMs: 1 };
-  const stagesOf = (cutOff: string, ...changed: Entity[]) =>
-    planWithinPolicy({ ...changeOf(model, changed), ...fleet, policy, cutOff: [...cutOff] })
-      ?.plan.stages.map((stage) => stage.join(''))
-      .join(' ');
-  t.is(stagesOf('cd', edge('a', ['edge', 'eu']), edge('c', []), edge('d', [])), 'c ad');
-  t.is(stagesOf('b', config('web', 81), edge('b', [])), 'b a');
-  t.is(stagesOf('cd', config('web', 81), edge('c', []), edge('d', [])), 'c a bd');
+  const planOf = (...changed: Entity[]) => planWithinPolicy({ ...changeOf(model, changed), ...fleet, policy });
+  t.deepEqual(planOf(edge('c', []))?.stopped, ['c']);
+  t.deepEqual(planOf(edge('a', []), edge('c', []))?.stopped, ['c']);
+  t.throws(() => planOf(edge('c', []), edge('d', [])), { message: /leaves 2 online routers without any service/ });
 });
