@@ -3,7 +3,7 @@
 import { QuorateError } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';
-import { type Change, changeOfWrites } from '../rollout/plan/edit-plan.js';
+import { type Change, changeOfWrites, withAllowedRemovals } from '../rollout/plan/edit-plan.js';
 import { lockConflict } from '../rollout/plan/in-the-way.js';
 import type { Delivery } from '../rollout/plan/plan-delivery.js';
 import { planDelivery } from '../rollout/plan/plan-delivery.js';
@@ -105,5 +105,5 @@ function deliveryOf(state: RolloutState, change: Change, intent: Intent, { args 
   const { isCopy, retry } = intent;
   // Only a rollout can replace another.
   const staging = intent.staging ?? (change.replacement ? { sizes: [], bakeMs: 0 } : null);
-  return planDelivery(state, change, { staging, isCopy, retry, args });
+  return planDelivery(state, withAllowedRemovals(change, state.allowRemoval), { staging, isCopy, retry, args });
 }

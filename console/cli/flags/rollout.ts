@@ -7,9 +7,9 @@ import { toQuorateError } from '../../../messaging/wire/errors.js';
 import { bakeMsMax, rolloutPolicySchema, toleranceSchema } from '../../../messaging/wire/schemas/rollout-policy.js';
 import { stagesMax } from '../../../messaging/wire/schemas/stages.js';
 import { waitDefaultMs } from '../../change/rollout/flows/wait.js';
-import { durationMs, integer, text } from '../../formats/value-schemas.js';
+import { anyText, durationMs, integer, text } from '../../formats/value-schemas.js';
 import { setting, switchSetting, understoodSetting } from '../config/common.js';
-import { onOff, type SettingTable } from '../config/setting.js';
+import { onOff, repeated, type SettingTable } from '../config/setting.js';
 
 export const driveSettings = {
   untilStage: setting({
@@ -134,6 +134,13 @@ export const stageSettings = {
   retry: switchSetting({
     flag: 'retry-failed',
     describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
+  }),
+  allowRemoval: setting({
+    flag: 'allow-removal',
+    placeholder: 'CONFIG',
+    repeatable: true,
+    describe: 'Take this config, or the configs of this type, from several routers, in stages',
+    schema: repeated(anyText),
   }),
   now: nowSetting,
   overridePolicy: overrideSetting,

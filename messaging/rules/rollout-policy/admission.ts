@@ -15,7 +15,8 @@ import { ownValue } from '../model/patch.js';
 import type { AppliedReport } from '../rollout/programs.js';
 import { handlesType, ignoresSuccessor, namesText, needsUndoFirst } from '../rollout/reports.js';
 import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
-import { type Models, targetsOf } from '../rollout/targets.js';
+import type { AllowedChange } from '../rollout/targets.js';
+import { isAllowedRemoval, type Models, targetsOf } from '../rollout/targets.js';
 import { limitedRouters, routersById } from './allowance.js';
 import { afterWrites } from './pending-writes.js';
 import { toleratedAmong } from './settings.js';
@@ -25,6 +26,7 @@ export interface ProposedRollout {
   readonly plan: RolloutPlan;
   readonly bakeMs: number;
   readonly tolerate?: string;
+  readonly allowRemoval?: readonly string[] | undefined;
   /** Present for an undo. */
   readonly undoes?: string | undefined;
   /** The routers with staged or untried data of a rollout that this one replaces. They may all be in the first stage. */
@@ -61,7 +63,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, wh
   const steps = models.slice(1).map((after, at) => ({ before: models[at] ?? [], after }));
   const fleet = rollout.undoes !== undefined && steps[0] ? withoutUrgentRouters(whole, steps[0]) : whole;
   const limited = new Set(steps.flatMap(limitedRouters).filter(fleet.isInService));
-  const stages = steps.map((step) => reachedBy(step, fleet));
+  const stages = steps.map((step) => reachedBy({ ...step, allowRemoval: rollout.allowRemoval }, fleet));
   const hidden = repeatedWriteFault(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const holders = new Set(rollout.holders);
@@ -103,7 +105,7 @@ function withoutUrgentRouters(fleet: Fleet, firstStage: Models): Fleet {
 
 /** The online routers that a change reaches, and the offline ones that count against the allowance. */
 export function reachedBy(
-  change: Models,
+  change: AllowedChange,
   { isOnline, isInService, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
 ): readonly Reached[] {
   const routers = routersById([...change.before, ...change.after]);
@@ -114,7 +116,10 @@ export function reachedBy(
     const router = routers.get(id);
     if (router === undefined || !(isOnline(id) || limited.has(id))) return [];
     const configs = targets.newDataOf(id).map((row) => ({ ...row, isHandled: handlesType(appliedOf(id), row.type) }));
-    return { id, router, isOnline: isOnline(id), stops: targets.stops(id, ignores), configs };
+    const stops = targets.stops(id, ignores, change.allowRemoval);
+    const removals = targets.of(id).filter((row) => isAllowedRemoval(row, change.allowRemoval));
+    const others = removals.map(({ type }) => `the removal of the configs of the type ${type}`);
+    return { id, router, isOnline: isOnline(id), stops, configs, others };
   });
 }
 

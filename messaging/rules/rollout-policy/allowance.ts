@@ -14,6 +14,7 @@ import type { RouterView } from '../../wire/schemas/router.js';
 import { retiredTag, revokedTag } from '../registers/revocation.js';
 import { cutOffBy } from '../rollout/lost-services.js';
 import { namesText } from '../rollout/reports.js';
+import type { AllowedChange } from '../rollout/targets.js';
 import { type IgnoresSuccessor, type Models, targetsOf } from '../rollout/targets.js';
 
 const inServiceForMs = 86_400_000;
@@ -52,14 +53,14 @@ export interface AffectedRouters {
  * @param cutOff the routers that lose all their services, which stops them too
  */
 export function affectedRouters(
-  change: Models,
+  change: AllowedChange,
   ignores?: IgnoresSuccessor,
   cutOff = cutOffBy(change),
 ): AffectedRouters {
   const targets = targetsOf(change);
   const losers = new Set(cutOff);
   const { changed = [], stopped = [] } = Object.groupBy(new Set([...limitedRouters(change), ...cutOff]), (id) =>
-    targets.has(id) && !targets.stops(id, ignores) && !losers.has(id) ? 'changed' : 'stopped',
+    targets.has(id) && !targets.stops(id, ignores, change.allowRemoval) && !losers.has(id) ? 'changed' : 'stopped',
   );
   return { changed, stopped };
 }

@@ -13,11 +13,12 @@ import type { RouterView } from '../../wire/schemas/router.js';
 import { cutOffBy } from '../rollout/lost-services.js';
 import { reportOf } from '../rollout/programs.js';
 import { ignoresSuccessor, namesText } from '../rollout/reports.js';
+import type { AllowedChange } from '../rollout/targets.js';
 import { type Models, targetsOf } from '../rollout/targets.js';
 import { type AffectedRouters, affectedRouters, isInService } from './allowance.js';
 
 /** A change, with the views of at least the routers that it affects. */
-export interface ViewedChange extends Models {
+export interface ViewedChange extends AllowedChange {
   readonly routers: readonly RouterView[];
 }
 

@@ -27,8 +27,8 @@ export interface Recipient {
   readonly id: string;
   readonly isOnline: boolean;
   readonly configs: readonly (NewData & { readonly isHandled: boolean })[];
-  /** The delivered rules that the router would test, as subjects. Only the planner knows them. */
-  readonly rules?: readonly string[] | undefined;
+  /** Further subjects that the router would test: the removal of configs, and delivered rules, which only the planner knows. */
+  readonly others?: readonly string[] | undefined;
 }
 
 export interface Untried {
@@ -46,8 +46,8 @@ export interface Untried {
 export function untriedIn(stages: readonly (readonly Recipient[])[], limit: number): readonly Untried[] {
   const subjectsOf = subjectsAmong(stages.flat());
   const uses = stages.flatMap((stage, at) =>
-    stage.flatMap(({ id, isOnline, configs, rules = [] }) => [
-      ...rules.map((subject) => ({ at, id, isOnline, isSite: true, isHandled: true, subject, data: '' })),
+    stage.flatMap(({ id, isOnline, configs, others = [] }) => [
+      ...others.map((subject) => ({ at, id, isOnline, isSite: true, isHandled: true, subject, data: '' })),
       ...configs.flatMap((each) => {
         const { config, sort, isSite } = subjectsOf(each);
         const use = { at, id, isOnline, isSite, isHandled: each.isHandled };

@@ -33,6 +33,14 @@ export interface Target {
 /** A row that gives its router new data. Only with such a row is the router's report evidence about the change. */
 export type NewData = Target & { readonly to: string };
 
+export interface AllowedChange extends Models {
+  /** The ids of the configs, or of their types, that the writer takes from routers on purpose. */
+  readonly allowRemoval?: readonly string[] | undefined;
+}
+
+export const isAllowedRemoval = ({ to, config, type }: Target, allowed: readonly string[] = []): boolean =>
+  to === null && (allowed.includes(config) || allowed.includes(type));
+
 /** Whether a router would not take up a config of this type in place of the lost one. */
 export type IgnoresSuccessor = (router: string, type: string, lost: string) => boolean;
 
@@ -73,14 +81,20 @@ export class Targets {
     return this.of(router).map(({ type }) => type);
   }
 
+  /** The rows that a stage can try: new data, and the removals that the writer allows. */
+  stagedRowsOf(router: string, allowRemoval?: readonly string[]): readonly Target[] {
+    return this.of(router).filter((row) => row.to !== null || isAllowedRemoval(row, allowRemoval));
+  }
+
   /** Whether the router is deleted or disabled, or loses a config without a successor. No health check can object to that. */
-  stops(router: string, ignores?: IgnoresSuccessor): boolean {
+  stops(router: string, ignores?: IgnoresSuccessor, allowRemoval?: readonly string[]): boolean {
     const rows = this.of(router);
     const hasSuccessor = ({ type: lost }: Target): boolean =>
       rows.some(
         ({ type, from }) => from === null && areVersionsOfOneType(lost, type) && !ignores?.(router, type, lost),
       );
-    return this.#switchedOff.has(router) || rows.some((row) => row.to === null && !hasSuccessor(row));
+    const isLost = (row: Target) => row.to === null && !isAllowedRemoval(row, allowRemoval) && !hasSuccessor(row);
+    return this.#switchedOff.has(router) || rows.some(isLost);
   }
 }
 

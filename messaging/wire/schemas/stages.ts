@@ -72,6 +72,8 @@ export const rolloutStartSchema = z.object({
   tolerate: toleranceSchema.optional(),
   /** For an undo in stages: the position of the change that it takes back. */
   undoes: z.string().max(32).optional(),
+  /** The ids of configs, or of their types, whose removal from a router counts as a change, and not as a stop. */
+  allowRemoval: z.array(entityIdSchema).max(1_000).optional(),
   /** Set if an operator knowingly repeats a change that has failed. */
   retry: z.boolean().optional(),
   /**

@@ -2,6 +2,7 @@
 
 import type { ApiClient, RequestOptions } from '../../../../messaging/clients/api/client.js';
 import { buildPlan, outlineOf } from '../../../../messaging/contents/stored-plan.js';
+import type { AllowedChange } from '../../../../messaging/rules/rollout/targets.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { newRequestId, rolloutIdFor } from '../../../../messaging/wire/identifiers.js';
 import type { ApiParams } from '../../../../messaging/wire/schemas/api.js';
@@ -24,7 +25,8 @@ interface PlannedRollout
       ApiParams<'rollout.start'>,
       'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'plannedAt' | 'undoes'
     >,
-    Pick<DriveSettings, 'timeoutMs' | 'untilStage'> {
+    Pick<DriveSettings, 'timeoutMs' | 'untilStage'>,
+    Pick<AllowedChange, 'allowRemoval'> {
   readonly steps: readonly Step[];
   readonly planned: StagePlan;
 }
@@ -35,17 +37,7 @@ export async function prepareRollout(
   planned: PlannedRollout,
   requestId?: string,
 ): Promise<(options?: RequestOptions) => Promise<StagedRollout>> {
-  const {
-    input,
-    bakeMs,
-    tolerate,
-    retry,
-    replaces,
-    plannedAt,
-    undoes,
-    timeoutMs = stageTimeoutDefaultMs,
-    untilStage,
-  } = planned;
+  const { input, bakeMs, tolerate, retry, replaces, plannedAt, undoes, untilStage } = planned;
   const { steps, plan } = await writeWindowsFirst(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
@@ -56,8 +48,9 @@ export async function prepareRollout(
   const pieces = jsonBytes(plan) > inlinePlanBytesMax ? buildPlan(plan, addBlock) : undefined;
   await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
   const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
-  const drive = { timeoutMs, untilStage };
-  const params = { id, title, ...given, input, bakeMs, tolerate, retry, replaces, plannedAt, undoes, drive };
+  const drive = { timeoutMs: planned.timeoutMs ?? stageTimeoutDefaultMs, untilStage };
+  const settings = { input, bakeMs, tolerate, retry, undoes, drive, allowRemoval: planned.allowRemoval?.slice() };
+  const params = { id, title, ...given, ...settings, replaces, plannedAt };
   const patience = pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs };
   return (options) => client.request('rollout.start', params, { ...patience, ...options });
 }

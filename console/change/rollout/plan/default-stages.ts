@@ -27,7 +27,8 @@ export function impliedPolicy({ sizes, before, routers }: Change, bakeMs = 0): P
 export function hasRouterToTestOn(change: Change): boolean {
   const targets = targetsOf(change);
   const takesPart = handlerLookup(change);
-  return targets.routers.length > 1 && targets.routers.some((id) => takesPart(id, targets.changedTypesOf(id)));
+  const typesOf = (id: string) => targets.stagedRowsOf(id, change.allowRemoval).map(({ type }) => type);
+  return targets.routers.length > 1 && targets.routers.some((id) => takesPart(id, typesOf(id)));
 }
 
 /** Refuses a write without stages that stops more working routers than the first stage has. */

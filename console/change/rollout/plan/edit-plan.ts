@@ -18,9 +18,17 @@ import type { Step } from '../../reconcile/step.js';
 import { TrialModel } from '../../reconcile/trial-model.js';
 import type { StageInput } from './stage-plan.js';
 
-export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after' | 'replacement'> {
+export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after' | 'allowRemoval' | 'replacement'> {
   /** A hash of the command's input. */
   readonly input: string;
+}
+
+/** Resolves the values of `--allow-removal`. One that names nothing is no error, because a pipeline may repeat the command. */
+export function withAllowedRemovals(change: Change, refs: readonly string[] = []): Change {
+  const named = change.before.filter(
+    ({ kind, id, name }) => (kind === 'config' || kind === 'configType') && (refs.includes(name) || refs.includes(id)),
+  );
+  return named.length === 0 ? change : { ...change, allowRemoval: named.map(({ id }) => id) };
 }
 
 export interface Edit {

@@ -59,6 +59,7 @@ export interface StagedWrite extends Staging {
   readonly planned: StagePlan;
   readonly input: string;
   readonly retry: boolean;
+  readonly allowRemoval?: readonly string[] | undefined;
   /** The id of the rollout that this write replaces. */
   readonly replaces?: string | undefined;
   /** When each stage can begin, if any has to wait for a window. */
@@ -133,6 +134,7 @@ export async function planDelivery(
         steps: change.steps,
         input: change.input,
         retry: input.retry,
+        allowRemoval: change.allowRemoval,
         planned,
         replaces: replacement?.replaces,
         beginsAt: stageStartTimes(planned, fleet),
@@ -214,10 +216,10 @@ async function planAtOnce(
     policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;
   if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
   const routers = known ?? (await expectedRouters(client, change));
-  const impact = impactOf({ before, after, policy, routers });
+  const impact = impactOf({ ...change, policy, routers });
   const refusal = policy
-    ? atOnceRefusal(impact, { before, after, policy, routers, args, cluster: leader.cluster })
-    : sizes && stopRefusal({ before, after, routers, sizes });
+    ? atOnceRefusal(impact, { ...change, policy, routers, args, cluster: leader.cluster })
+    : sizes && stopRefusal({ ...change, routers, sizes });
   if (refusal) return refused(refusal);
   // The loss of services has a warning of its own.
   const stopped = [...new Set(impact.stopped).difference(new Set(cutOffBy(change)))];

@@ -29,9 +29,10 @@ export interface Impact extends AffectedRouters {
   readonly isStageable: boolean;
 }
 
-export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
+export function impactOf(change: Omit<FleetChange, 'sizes'>): Impact {
+  const { routers, policy } = change;
   const fleet = fleetOf(routers);
-  const all = affectedRouters({ before, after }, ignoresSuccessor(fleet.appliedOf, policy != null));
+  const all = affectedRouters(change, ignoresSuccessor(fleet.appliedOf, policy != null));
   const counts = policy ? fleet.isInService : fleet.isOnline;
   const changed = all.changed.filter(counts);
   const stopped = all.stopped.filter(counts);
@@ -127,7 +128,7 @@ function admitted<Admission>({ unable }: StagePlan, admit: () => Admission): Adm
   }
 }
 
-interface RefusedWrite extends Pick<FleetChange, 'before' | 'after' | 'routers'> {
+interface RefusedWrite extends Pick<FleetChange, 'before' | 'after' | 'allowRemoval' | 'routers'> {
   readonly policy: CurrentPolicy;
   readonly cluster: string;
   readonly args: readonly string[] | undefined;

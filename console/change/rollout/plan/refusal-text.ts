@@ -3,11 +3,14 @@
 import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { cutOffBy } from '../../../../messaging/rules/rollout/lost-services.js';
 import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import type { Models } from '../../../../messaging/rules/rollout/targets.js';
+import type { AllowedChange, Models } from '../../../../messaging/rules/rollout/targets.js';
+import { isAllowedRemoval, targetsOf } from '../../../../messaging/rules/rollout/targets.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
-import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
+import { isDisabledRouter } from '../../../../messaging/wire/kinds/router.js';
+import { byIdOfKind } from '../../../../messaging/wire/model/entity-key.js';
 import { isPaused, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
@@ -51,7 +54,7 @@ export function firstConfigsError(routers: readonly string[]): QuorateError {
  * The advice on how to stop routers on purpose. It suggests no override, which would also remove the stages from the rest of
  * the change.
  */
-export function stopRemedy(stopped: readonly string[], change: Models & Pick<FleetChange, 'policy'>): string {
+export function stopRemedy(stopped: readonly string[], change: AllowedChange & Pick<FleetChange, 'policy'>): string {
   const { after, policy } = change;
   const remaining = routersById(after);
   const deleted = stopped.filter((id) => !remaining.has(id));
@@ -59,11 +62,27 @@ export function stopRemedy(stopped: readonly string[], change: Models & Pick<Fle
     return `To remove ${namesText(deleted, deleted.length)} for good, let an administrator run \`quorate routers retire ID\` for each, and then repeat the command.`;
   if (areCutOff(stopped, change))
     return `Check the roles of the access policies, the services and the routers. If the loss is intended, make that change separately, with ${noStagesFlags(policy)}.`;
-  const how =
-    policy && enforced(policy)
-      ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
-      : 'with `--stages none`';
-  return `If files are missing, apply the whole folder. If the routers move to another config type, add its config and its rule first, and remove the former config afterwards. If the stop is intended, do it separately, ${how}.`;
+  if (stopped.some((id) => isDisabledRouter(remaining.get(id)))) {
+    const how =
+      policy && enforced(policy)
+        ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
+        : 'with `--stages none`';
+    return `If the routers are to be disabled, do that separately, ${how}.`;
+  }
+  return `If files are missing, apply the whole folder. If the routers move to another config type, add its config and its rule first, and remove the former config afterwards. If the removal is intended, add \`${removalFlags(stopped, change)}\`, which keeps the stages.`;
+}
+
+const removalsNamedMax = 3;
+
+/** Names the configs that these routers lose, or the types of those configs if they are many. */
+function removalFlags(routers: readonly string[], change: AllowedChange): string {
+  const rows = routers.flatMap((id) => targetsOf(change).of(id));
+  const lost = rows.filter((row) => row.to === null && !isAllowedRemoval(row, change.allowRemoval));
+  const configs = new Set(lost.map(({ config }) => config));
+  const [kind, ids] =
+    configs.size > removalsNamedMax ? ['configType', new Set(lost.map(({ type }) => type))] : ['config', configs];
+  const held = byIdOfKind(change.before, kind);
+  return Array.from(ids, (id) => shellOption('allow-removal', held.get(id)?.name ?? id)).join(' ');
 }
 
 /**

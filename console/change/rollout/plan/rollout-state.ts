@@ -12,6 +12,8 @@ export interface RolloutState extends Policies {
   readonly client: ApiClient;
   readonly leader: NodeStatus;
   readonly isOverride: boolean;
+  /** The values of `--allow-removal`. */
+  readonly allowRemoval?: readonly string[] | undefined;
   /** Whether the write has `--stages none`. */
   readonly isAtOnce: boolean;
   readonly unfinished: readonly UnfinishedRollout[];
@@ -20,7 +22,7 @@ export interface RolloutState extends Policies {
 /** Requests the policy and the rollout only if the leader's status shows them, which saves requests. */
 export async function readRolloutState(
   client: ApiClient,
-  given: Pick<StageFlags, 'stages' | 'defaultStages' | 'overridePolicy'> = {},
+  given: Pick<StageFlags, 'stages' | 'defaultStages' | 'overridePolicy' | 'allowRemoval'> = {},
   status?: NodeStatus,
 ): Promise<RolloutState> {
   const leader = status ?? (await client.request('status.get', {}, { node: 'leader' }));
@@ -30,7 +32,7 @@ export async function readRolloutState(
   const policy = view?.policy?.current ?? null;
   const [defaultStages, isAtOnce] = [defaultStagesOf(given, leader), given.stages === null];
   const unfinished = await unfinishedRollouts(client, leader);
-  return { client, leader, policy, defaultStages, isOverride, isAtOnce, unfinished };
+  return { client, leader, policy, defaultStages, isOverride, isAtOnce, allowRemoval: given.allowRemoval, unfinished };
 }
 
 /** The state as if these rollouts had ended, so that they neither lock entities nor reserve routers. */

@@ -6,6 +6,7 @@
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
 import { applyStateOf, namesText } from '../../../../messaging/rules/rollout/reports.js';
 import { parseStages, type StageSize } from '../../../../messaging/rules/rollout/stage-sizes.js';
+import type { AllowedChange } from '../../../../messaging/rules/rollout/targets.js';
 import type { ReportingFleet, Trial } from '../../../../messaging/rules/rollout/unchecked.js';
 import {
   type Fleet,
@@ -17,7 +18,6 @@ import {
 import { isInService } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { type Untried, untriedIn } from '../../../../messaging/rules/rollout-policy/untried.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
-import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { stagesMax } from '../../../../messaging/wire/schemas/stages.js';
@@ -25,10 +25,8 @@ import { stagesMax } from '../../../../messaging/wire/schemas/stages.js';
 /** The cluster's policy, or the one that the default stages imply. */
 export type PlannedPolicy = CurrentPolicy & { readonly isImplied?: true };
 
-export interface FleetChange {
-  /** The whole model before and after the change. */
-  readonly before: readonly Entity[];
-  readonly after: readonly Entity[];
+/** A change of the whole model. */
+export interface FleetChange extends AllowedChange {
   readonly routers: readonly RouterView[];
   readonly sizes: readonly StageSize[];
   /** A tag. Routers that share a value of it are never all in one stage. */
@@ -74,7 +72,7 @@ export function splitStages(
   const reached = new Map(
     reachedBy(input, fleetOf(routers)).map((each) => [
       each.id,
-      { ...each, rules: trialsOf.get(each.id)?.map(({ subject }) => subject) },
+      { ...each, others: [...(each.others ?? []), ...(trialsOf.get(each.id) ?? []).map(({ subject }) => subject)] },
     ]),
   );
   const reachedIn = (stages: Stages) => stages.map((stage) => stage.flatMap((id) => reached.get(id) ?? []));

@@ -29,6 +29,7 @@ export interface StageFlags
   readonly defaultBakeMs?: number;
   readonly retry: boolean;
   readonly overridePolicy?: string;
+  readonly allowRemoval?: readonly string[];
   readonly waitTimeoutMs?: number;
 }
 

@@ -122,7 +122,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const targets = targetsOf(input);
   const cutOff = new Set(cutOffBy(input));
   const stops = (id: string): boolean =>
-    cutOff.has(id) || targets.stops(id, ignoresSuccessor(appliedOf, input.policy != null));
+    cutOff.has(id) || targets.stops(id, ignoresSuccessor(appliedOf, input.policy != null), input.allowRemoval);
   // Only a policy protects an offline router from being stopped.
   const counts = input.policy ? isInService : isOnline;
   if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !stops(id)))) return null;

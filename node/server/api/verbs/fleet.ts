@@ -127,7 +127,7 @@ export function rolloutVerbs(
       const plan = await planOf({ plan: inline, storedPlan }, context.isDeployKey);
       const message = messageOf(context);
       refuseUndeliverable(plan);
-      if (!stagedRollouts.has(params.id)) await changeGuard.checkPlan(context, plan);
+      if (!stagedRollouts.has(params.id)) await changeGuard.checkPlan(context, plan, params.allowRemoval);
       return stagedRollouts.start(
         leading(context),
         { ...params, plan, ...(message !== undefined && { message }) },

@@ -5,7 +5,7 @@
 
 import { mayTakeServices } from '../../../../messaging/rules/rollout/lost-services.js';
 import { reportOf } from '../../../../messaging/rules/rollout/programs.js';
-import type { Models } from '../../../../messaging/rules/rollout/targets.js';
+import type { AllowedChange, Models } from '../../../../messaging/rules/rollout/targets.js';
 import { idsOf } from '../../../../messaging/rules/rollout-policy/admission.js';
 import type { AffectedRouters } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { allowanceRefusal, limitedRouters } from '../../../../messaging/rules/rollout-policy/allowance.js';
@@ -92,7 +92,7 @@ export class ChangeGuard {
    * harm to routers that the plan stops.
    * @throws QuorateError `policy-violation`
    */
-  async checkPlan(request: Request, { stages, writes }: RolloutPlan): Promise<void> {
+  async checkPlan(request: Request, { stages, writes }: RolloutPlan, allowRemoval?: readonly string[]): Promise<void> {
     const { replica, policy } = this.#deps;
     if (!this.#isJudged(request)) return;
     await readBarrier(replica());
@@ -104,8 +104,9 @@ export class ChangeGuard {
       );
     const limit = Math.max(1, stages[0]?.length ?? 0);
     const routerWrites = writes.filter(({ kind }) => kind === 'router');
-    const { stopped } = this.#workingIn(this.#changeOf(routerWrites, writes), cutOff);
-    const { changed } = this.#workingIn(this.#changeOf(writes.filter(({ stage }) => stage === 1)), []);
+    const { stopped } = this.#workingIn({ ...this.#changeOf(routerWrites, writes), allowRemoval }, cutOff);
+    const first = this.#changeOf(writes.filter(({ stage }) => stage === 1));
+    const { changed } = this.#workingIn({ ...first, allowRemoval }, []);
     refuse(defaultPolicyRefusal(idsOf(online(stopped)), limit) ?? defaultPolicyRefusal(changed, limit));
   }
 
@@ -129,7 +130,7 @@ export class ChangeGuard {
     return { before, after: afterWrites(before, all) };
   }
 
-  #workingIn(change: Models, cutOff: readonly string[]): AffectedRouters {
+  #workingIn(change: AllowedChange, cutOff: readonly string[]): AffectedRouters {
     const ids = new Set([...limitedRouters(change), ...cutOff]);
     const routers = [...this.#deps.viewsOf([...ids])].filter(({ missing }) => !missing);
     return workingRoutersIn({ ...change, routers }, cutOff);

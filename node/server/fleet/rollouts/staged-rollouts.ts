@@ -116,7 +116,15 @@ export class StagedRollouts {
 
   async #admit(
     leading: LeaderContext,
-    { plan: asked, retry, replaces, plannedAt, drive, ...given }: RolloutStart & Pick<StagedRollout, 'message'>,
+    {
+      plan: asked,
+      retry,
+      replaces,
+      plannedAt,
+      drive,
+      allowRemoval,
+      ...given
+    }: RolloutStart & Pick<StagedRollout, 'message'>,
     storedPlan: StoredPlan | undefined,
   ): Promise<StagedRollout> {
     const found = this.#store.find(given.id);
@@ -135,7 +143,11 @@ export class StagedRollouts {
     if (plan !== asked && storedPlan !== undefined) throw skippedCanaryError();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
-    const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
+    const admitted = leading.policy.admit(
+      { ...given, plan, retry, holders, allowRemoval },
+      failures,
+      leading.overridesPolicy,
+    );
     const onlineAtStart =
       stalled &&
       watchedByReplacement(stalled, [...leading.reports.progress()], await former.pausedSinceMs(stalled.rollout));
