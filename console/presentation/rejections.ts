@@ -11,7 +11,7 @@ import {
   type RouterReason,
   reasonsText,
 } from '../../messaging/rules/rollout/reports.js';
-import { waitingText } from '../../messaging/rules/rollout/windows.js';
+import { awaitedText, waitingText } from '../../messaging/rules/rollout/windows.js';
 import { formatPosition } from '../../messaging/wire/position.js';
 import type { Rejections, SuggestedUndo } from '../../messaging/wire/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/wire/schemas/stages.js';
@@ -162,7 +162,7 @@ function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: Pick
       node: null,
       sentence: paused
         ? `${pause}.`
-        : `${what} is at ${at}${summary.waiting ? `, and waits for a window (${waitingText(summary.waiting)})` : ''}.`,
+        : `${what} is at ${at}${summary.waiting ? `, and waits for ${awaitedText(summary.waiting)} (${waitingText(summary.waiting)})` : ''}.`,
       remedy: paused ? `Continue it: ${rollout('resume')}` : `Follow it: ${rollout('status')}`,
     };
   return {

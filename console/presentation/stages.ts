@@ -2,7 +2,7 @@
 
 import { excusedText, foreignHarmText } from '../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
-import { waitingText } from '../../messaging/rules/rollout/windows.js';
+import { awaitedText, waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import {
   isPaused,
@@ -18,6 +18,11 @@ import { clean } from './text.js';
 /** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */
 export function stageText(stage: number, stages: number): string {
   return `stage ${Math.max(1, stage)} of ${stages}`;
+}
+
+export function stageRoutersText(routers: readonly string[], stage: number, { openStage }: StagedRollout): string {
+  const none = stage === openStage ? 'the first router that comes online' : 'no further routers';
+  return namesText(routers, routers.length) || none;
 }
 
 /** Whether the rollout is paused for any cause, which includes the interruption of its command. */
@@ -36,7 +41,7 @@ export function returnText(routers: readonly string[]): string {
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
 export function progressText(progress: StageProgress, isJudged = true): string {
   const counts = outcomeText(progress.routers) + (progress.excused ? `, ${excusedText(progress.excused)}` : '');
-  return (progress.state === 'baking' || progress.harmedByOthers) && isJudged
+  return (progress.state === 'baking' || progress.harmedByOthers || progress.routers.waiting?.[0]?.offline) && isJudged
     ? `${counts}; ${stageStateText(progress)}`
     : counts;
 }
@@ -50,7 +55,7 @@ export function indirectHarmWarnings(progress: StageProgress | null | undefined)
 export function stageStateText({ state, bakeLeftMs, routers, harmedByOthers }: StageProgress): string {
   if (state === 'waiting' && harmedByOthers) return `waiting, because ${foreignHarmText(harmedByOthers)}`;
   if (state === 'waiting' && routers.waiting && routers.counts.pending === 0)
-    return `waiting for a window: ${waitingText(routers.waiting)}`;
+    return `waiting for ${awaitedText(routers.waiting)}: ${waitingText(routers.waiting)}`;
   if (state === 'waiting' && routers.silent && routers.counts.pending === 0) return 'waiting';
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;

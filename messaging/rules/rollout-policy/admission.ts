@@ -27,6 +27,8 @@ export interface ProposedRollout {
   readonly bakeMs: number;
   readonly tolerate?: string;
   readonly allowRemoval?: readonly string[] | undefined;
+  /** The stage in which the leader finds a canary for all data that is still untried. */
+  readonly openStage?: number | undefined;
   /** Present for an undo. */
   readonly undoes?: string | undefined;
   /** The routers with staged or untried data of a rollout that this one replaces. They may all be in the first stage. */
@@ -73,7 +75,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, wh
     lax ??
     unwatched(rollout.plan, stages) ??
     oversized(policy, rollout.plan, stages.map(onlineOf), { ...fleet, model: models.flat() }, held) ??
-    untried(stages, Math.max(limit, held)) ??
+    untried(stages, Math.max(limit, held), rollout.openStage) ??
     together(stages, policy.spread, holders);
   if (fault !== undefined) {
     const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
@@ -85,7 +87,10 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, wh
   const reached = new Set(idsOf(stages.flat()));
   const stopping = new Set(idsOf(stages.flat().filter(({ stops }) => stops)));
   // A first stage of holders is a test too, even if they keep the data that they have.
-  const first = stages.find((stage, at) => stage.length > 0 || rollout.plan.stages[at]?.some((id) => holders.has(id)));
+  const first = stages.find(
+    (stage, at) =>
+      stage.length > 0 || at + 1 === rollout.openStage || rollout.plan.stages[at]?.some((id) => holders.has(id)),
+  );
   const canaries = idsOf(first ?? []).filter((id) => limited.has(id) && !holders.has(id));
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
 }
@@ -266,8 +271,8 @@ export function unspreadGroups(stages: Stages, tag: string): Groups {
   );
 }
 
-function untried(stages: Stages, limit: number): string | undefined {
-  const [found] = untriedIn(stages, limit);
+function untried(stages: Stages, limit: number, openStage: number | undefined): string | undefined {
+  const [found] = untriedIn(stages, limit, openStage);
   const noun = found?.routers.every(({ isOnline }) => isOnline) ? 'online routers' : 'routers';
   return found && `${found.subject} reaches ${found.routers.length} ${noun} before any stage has tried it`;
 }

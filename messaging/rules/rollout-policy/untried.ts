@@ -42,8 +42,13 @@ export interface Untried {
 /**
  * Finds what goes to more than `limit` routers although no earlier stage has tried it. An offline router tries nothing,
  * and one without a handler tries nothing for those that have one.
+ * @param openStage the stage, counted from 1, in which the leader finds a canary for everything
  */
-export function untriedIn(stages: readonly (readonly Recipient[])[], limit: number): readonly Untried[] {
+export function untriedIn(
+  stages: readonly (readonly Recipient[])[],
+  limit: number,
+  openStage = Infinity,
+): readonly Untried[] {
   const subjectsOf = subjectsAmong(stages.flat());
   const uses = stages.flatMap((stage, at) =>
     stage.flatMap(({ id, isOnline, configs, others = [] }) => [
@@ -63,7 +68,7 @@ export function untriedIn(stages: readonly (readonly Recipient[])[], limit: numb
   ]);
   return groups.flatMap((all) => {
     const early = [all, all.filter(({ isHandled }) => isHandled)].map((users) => {
-      const triedAt = users.find(({ isOnline }) => isOnline)?.at ?? Infinity;
+      const triedAt = Math.min(users.find(({ isOnline }) => isOnline)?.at ?? Infinity, openStage - 1);
       return users.filter(({ at }) => at <= triedAt);
     });
     const routers = early.find((users) => users.length > limit) ?? [];

@@ -13,7 +13,7 @@ import {
   type StagedRollout,
 } from '../../wire/schemas/stages.js';
 import { excusedText } from './report-verdict.js';
-import { waitingText } from './windows.js';
+import { awaitedText, waitingText } from './windows.js';
 
 interface RolloutEvent {
   readonly type: (typeof clusterEventTypes)[number];
@@ -34,7 +34,10 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
   const isInterrupted = isMoving(before) && !isMoving(now) && now.state === 'running' && !now.halted;
   if (isInterrupted || (isPaused(now) && !isPaused(before))) return event('rollout.paused', `is ${pauseText(now)}`);
   if (now.waiting && !before.waiting)
-    return event('rollout.waiting', `waits for windows in ${stageOf(now)}: ${waitingText(now.waiting)}`);
+    return event(
+      'rollout.waiting',
+      `waits for ${awaitedText(now.waiting)} in ${stageOf(now)}: ${waitingText(now.waiting)}`,
+    );
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
   if (before.state === now.state && before.stage === now.stage) return null;
   switch (now.state) {

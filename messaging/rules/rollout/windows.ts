@@ -69,9 +69,16 @@ export function waitingRouters(
 /** `shop-1, shop-2 until 2027-01-08 22:00 Europe/Berlin; shop-3 until …` */
 export function waitingText(waiting: WaitingRouters): string {
   return waiting
-    .map(({ until, count, routers }) => `${someNames(routers, namedMax, { total: count })} until ${openingText(until)}`)
+    .map(({ until, count, routers, offline }) => {
+      const names = someNames(routers, namedMax, { total: count });
+      return offline ? names : `${names} until ${openingText(until)}`;
+    })
     .join('; ');
 }
+
+/** What a rollout waits for. */
+export const awaitedText = (waiting: WaitingRouters): string =>
+  waiting[0]?.offline ? 'a router to come online' : 'a window';
 
 /**
  * Estimates when the first router of each stage can take the change, assuming that a stage passes one bake time after its last

@@ -120,7 +120,13 @@ export type WindowReport = z.infer<typeof windowReportSchema>;
 
 /** The routers that wait for their windows, by the time at which those open, earliest first. */
 export const waitingRoutersSchema = z.array(
-  z.object({ until: untilSchema, count: z.int(), routers: z.array(z.string()) }),
+  z.object({
+    until: untilSchema,
+    count: z.int(),
+    routers: z.array(z.string()),
+    /** Set if a rollout waits until one of these routers is online, and not for a window. */
+    offline: z.boolean().optional(),
+  }),
 );
 export type WaitingRouters = z.infer<typeof waitingRoutersSchema>;
 

@@ -35,12 +35,17 @@ export const plannedWriteSchema = z.object({
 export type PlannedWrite = z.infer<typeof plannedWriteSchema>;
 
 export const rolloutPlanSchema = z.object({
-  /** The routers that each stage adds. */
+  /** The routers that each stage adds. In an empty stage before the last, the leader waits for a router that can be the canary. */
   stages: z.array(z.array(entityIdSchema)).min(1).max(stagesMax),
   /** The writes of one stage are made in this order. */
   writes: z.array(plannedWriteSchema).min(1),
 });
 export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
+
+/** The first stage that has no routers, unless that is the last one. */
+export function openStageOf({ stages }: RolloutPlan): number | undefined {
+  return stages.slice(0, -1).findIndex(({ length }) => length === 0) + 1 || undefined;
+}
 
 /** A plan that was uploaded with `content.put`: see `stored-plan.ts`. */
 export const storedPlanSchema = z.object({ contents: blockHashSchema });
@@ -167,6 +172,8 @@ export const stagedRolloutSchema = z.object({
   startedAt: z.number(),
   /** Number of routers that each stage adds. */
   stages: z.array(z.int()),
+  /** The stage that was planned without routers. It waits for a canary among the later ones, however long they are offline. */
+  openStage: z.int().optional(),
   /** The newest stage that has begun, or 0. */
   stage: z.int(),
   /** The newest stage whose writes are complete, or 0. */
@@ -214,7 +221,7 @@ export const stagedRolloutSchema = z.object({
   /** The operator who ended the rollout, or began to undo it. */
   endedBy: z.string().optional(),
   endedAt: z.number().optional(),
-  /** Present while the stage has gone as far as it can, and waits for the windows of these routers. */
+  /** Present while the stage has gone as far as it can, and waits for the windows of these routers, or for their return. */
   waiting: waitingRoutersSchema.optional(),
   /** Set if the change does not wait for windows. From the beginning of an undo on, that is said of the undo. */
   now: z.boolean().optional(),
@@ -312,7 +319,7 @@ export const rolloutSummarySchema = z.object({
   driven: z.boolean(),
   /** True if the rollout is paused or interrupted. `passedAt` is then present if its stage has passed. */
   paused: z.boolean().optional(),
-  /** The first of the routers for whose windows the stage waits. */
+  /** The first of the routers for which the stage waits. */
   waiting: waitingRoutersSchema.optional(),
   passedAt: z.number().optional(),
 });

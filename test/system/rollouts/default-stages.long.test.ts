@@ -1,13 +1,14 @@
 /** What the commands do if nobody has set a policy or an option. Real controllers and router clients. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
+import { eventually } from '../../../messaging/testing/wait.js';
 import { productDefaults, quorateOn } from '../../support/cli.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { drawn } from '../../support/texts.js';
-import { eventually } from '../../support/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
 
 const harmful = 666;
@@ -212,7 +213,7 @@ test.serial('a repeated update under its request id has the same result', async 
   t.deepEqual(JSON.parse(second.stdout).entity, JSON.parse(first.stdout).entity);
 });
 
-test.serial('for drawn fleets, new data is staged, written at once or refused as the manual says', async (t) => {
+test.serial('for drawn fleets, new data is staged or written at once as the manual says', async (t) => {
   const { cluster } = world;
   const pool = ['tester', 'away', 'plain', 'plainAway', 'new'].flatMap((kind) => [`${kind}-1`, `${kind}-2`]);
   const kindOf = (id: string) => id.slice(0, -2);
@@ -239,7 +240,7 @@ test.serial('for drawn fleets, new data is staged, written at once or refused as
     const line = `apply -f ${filesOf(users, 2)} --dry-run --json`;
     const has = (kind: string) => users.length > 1 && users.some((id) => kindOf(id) === kind);
     if (has('tester')) t.deepEqual((await stagesOf(plain(line)))?.[0]?.map(kindOf), ['tester'], users.join());
-    else if (has('away')) t.regex((await plain(line)).stderr, /check-failed.*--stages none/s, users.join());
+    else if (has('away')) t.deepEqual((await stagesOf(plain(line)))?.[0], [], users.join());
     else t.is(await stagesOf(plain(line)), null, users.join());
     t.is(await stagesOf(plain(`${line} --stages none`)), null);
   });

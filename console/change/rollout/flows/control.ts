@@ -8,8 +8,7 @@ import {
   promotionRefusal,
   refuseHalted,
 } from '../../../../messaging/rules/rollout/report-verdict.js';
-import { namesText } from '../../../../messaging/rules/rollout/reports.js';
-import { waitingText } from '../../../../messaging/rules/rollout/windows.js';
+import { awaitedText, waitingText } from '../../../../messaging/rules/rollout/windows.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import {
@@ -31,6 +30,7 @@ import {
   progressText,
   returnText,
   sparedText,
+  stageRoutersText,
   stageText,
   undoneText,
 } from '../../../presentation/stages.js';
@@ -96,7 +96,7 @@ export async function pauseRollout(
       `the rollout cannot be paused, because it is ${rollout.state === 'undoing' ? 'being undone' : rollout.state}`,
       `See \`${rolloutCommand(context, 'status', found)}\`.`,
     );
-  if (rollout.waiting)
+  if (rollout.waiting && !rollout.waiting[0]?.offline)
     out.warn(
       clean(`these routers already have the change, and apply it in their windows: ${waitingText(rollout.waiting)}`),
     );
@@ -227,10 +227,10 @@ function rolloutLines(context: CommandContext, view: RolloutView): readonly stri
   const rows = (details?.stages ?? []).map((routers, index) => {
     const mark =
       index + 1 < stage || index + 1 === rollout.passed ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
-    return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length) || 'no further routers'}`;
+    return `  ${mark} stage ${index + 1}: ${stageRoutersText(routers, index + 1, rollout)}`;
   });
   const paused = isShownAsPaused(view);
-  const moving = `${rollout.waiting ? 'waiting for a window' : 'running'}, ${at}`;
+  const moving = `${rollout.waiting ? `waiting for ${awaitedText(rollout.waiting)}` : 'running'}, ${at}`;
   const stopped = paused ? `${pauseText(rollout)}${pausedText(rollout, Date.now())}` : `standing still at ${at}`;
   const how = state === 'undoing' ? 'being undone' : paused || !driven ? stopped : moving;
   const failure = rollout.halted ?? (progress?.state === 'failed' ? failureText(progress) : undefined);

@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rules/rollout/reports.js';
-import { waitingText } from '../../../../messaging/rules/rollout/windows.js';
+import { awaitedText, waitingText } from '../../../../messaging/rules/rollout/windows.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
 import {
@@ -23,6 +23,7 @@ import {
   returnText,
   rollCallText,
   sparedText,
+  stageRoutersText,
   stageText,
   undoneText,
 } from '../../../presentation/stages.js';
@@ -90,7 +91,7 @@ export async function followRollout(
       const early = new Set(earlyRouters(event.rollout));
       const added = (stages[event.rollout.stage - 1] ?? []).filter((id) => !early.has(id));
       print(
-        `  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length) || 'no further routers'}`,
+        `  ${stageText(event.rollout.stage, stages.length)}: ${stageRoutersText(added, event.rollout.stage, event.rollout)}`,
       );
     } else if (event.type === 'canaries') {
       print(`  the change is not fully tested yet; adding ${namesText(event.routers, event.routers.length)}`);
@@ -229,7 +230,8 @@ export function printCompleted(
   if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
   if (isUnfinished(rollout)) {
     const what = `The rollout of ${clean(title)}`;
-    if (rollout.waiting) out.print(`  waiting for a window: ${clean(waitingText(rollout.waiting))}`);
+    if (rollout.waiting)
+      out.print(`  waiting for ${awaitedText(rollout.waiting)}: ${clean(waitingText(rollout.waiting))}`);
     if (rollout.heldBy) out.print(`  ${clean(heldText(rollout.heldBy))}`);
     return out.print(
       isPaused(rollout)

@@ -114,6 +114,7 @@ export async function planDelivery(
     ...fleet,
     policy: staging.isImplied ? impliedPolicy(fleet, staging.bakeMs) : policy,
     retry: options.retry === true,
+    mayWait: state.leader.gates.includes('leader-rollouts'),
   };
   const isWanted = isFlexible
     ? hasRouterToTestOn(fleet)
@@ -141,7 +142,11 @@ export async function planDelivery(
       };
       const warnings = [
         ...(policy === null ? stageWarnings(planned, routers) : []),
-        ...blindSpotWarnings(planned.plan.stages, { stages: staging.sizes.length, bakeMs: staging.bakeMs }, routers),
+        ...blindSpotWarnings(
+          planned.plan.stages,
+          { stages: planned.awaited ? 0 : staging.sizes.length, bakeMs: staging.bakeMs },
+          routers,
+        ),
       ];
       return withLoss({ staged, warnings });
     }

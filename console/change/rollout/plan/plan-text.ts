@@ -5,6 +5,7 @@ import { exposedTo, repetitionText } from '../../../../messaging/rules/rollout-p
 import { toleratedAmong } from '../../../../messaging/rules/rollout-policy/settings.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
 import { openingText } from '../../../../messaging/wire/kinds/window.js';
+import { openStageOf } from '../../../../messaging/wire/schemas/stages.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { bakeText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
@@ -12,7 +13,7 @@ import type { Delivery, StagedWrite } from './plan-delivery.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
-  { plan, unstaged, unable, unhealthy, stopped, repeated, holders }: StagePlan,
+  { plan, unstaged, unable, unhealthy, stopped, repeated, holders, awaited = [] }: StagePlan,
   {
     bakeMs,
     tolerate,
@@ -35,6 +36,7 @@ export function planLines(
       untried,
       `the first stage gives untried data to ${plural(untried.length, 'router')} of the replaced rollout`,
     ),
+    ...note(awaited, `stage ${openStageOf(plan)} waits until one of these routers is online, and makes it the canary`),
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),
     ...note(stopped, 'disabled, deleted or left without a config; their stage cannot notice if that does harm'),

@@ -15,6 +15,7 @@ import { QuorateError } from '../../../../messaging/wire/errors.js';
 import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { FailedChange } from '../../../../messaging/wire/schemas/stages.js';
+import { openStageOf } from '../../../../messaging/wire/schemas/stages.js';
 import { enforced, nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
@@ -96,7 +97,9 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
   });
   if (repetition !== null) throw repetition;
   if (!policy) return planned;
-  const { canaries, stopped } = admitted(planned, () => admitRollout(policy, { ...input, plan: planned.plan }, fleet));
+  const { canaries, stopped } = admitted(planned, () =>
+    admitRollout(policy, { ...input, plan: planned.plan, openStage: openStageOf(planned.plan) }, fleet),
+  );
   const ids = [...canaries, ...stopped];
   const refusal = admissionRefusal(policy.allowance, { canaries, stopped }, nounOf(ids, input.routers));
   if (refusal === null) return planned;

@@ -1,6 +1,7 @@
 /** Prepares an `apply` that takes the place of an unfinished rollout, as a new revision does in Kubernetes. Pure. */
 
 import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
+import { awaitedText } from '../../../../messaging/rules/rollout/windows.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { nextOfConfig, withoutStagedData } from '../../../../messaging/wire/kinds/config.js';
@@ -130,7 +131,7 @@ export function replacementWarnings(
     : !isMoving(rollout)
       ? 'is paused'
       : rollout.waiting
-        ? 'waits for a window'
+        ? `waits for ${awaitedText(rollout.waiting)}`
         : 'is moving';
   const fate = planned?.holders?.returning.length
     ? 'outside the first stage, its routers return to the stable data'

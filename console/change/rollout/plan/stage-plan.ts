@@ -44,8 +44,10 @@ import type { Step } from '../../reconcile/step.js';
 import { bestFirst, canariesAmong } from './canary-order.js';
 import { ruleTrialsIn } from './delivered-rules.js';
 import { changesWindowOnly, plannedWriteOf } from './in-the-way.js';
+import type { MayWait } from './offline-canaries.js';
+import { routersToAwait, withOpenStage } from './offline-canaries.js';
 import { noCanaryRemedy, noStagesFlags, tooManyStoppedError } from './refusal-text.js';
-import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
+import { fleetOf, splitStages } from './split-stages.js';
 
 /** The rollout that a change replaces. */
 export interface Replacement {
@@ -63,7 +65,7 @@ export interface Replacement {
   readonly inherited: readonly InheritedWrite[];
 }
 
-export interface StageInput extends FleetChange {
+export interface StageInput extends MayWait {
   readonly steps: readonly Step[];
   readonly replacement?: Replacement;
   /** Whether the holders of a replaced rollout's data keep their stages, instead of all going first. */
@@ -84,6 +86,8 @@ export interface StagePlan {
   readonly repeated?: RepeatedChange | undefined;
   /** Routers in service that the change leaves without a config that they run. No health check fails for that. */
   readonly stopped: readonly string[];
+  /** The offline routers of which one has to come online, because no other router can test their data. */
+  readonly awaited?: readonly string[];
   /** Of the routers with a replaced rollout's data: those that return to the stable data, and those that get untried data. */
   readonly holders?: Readonly<Record<'returning' | 'untried', readonly string[]>>;
 }
@@ -141,7 +145,10 @@ export function planStages(given: StageInput): StagePlan | null {
   const canaries = canariesAmong(known, input, stops);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   const offline = all.filter((id) => views.has(id) && !isOnline(id));
-  if (!witnesses.some(canTakePart))
+  const hasCanary = witnesses.some(canTakePart);
+  const awaited = routersToAwait(input, hasCanary);
+  const isAwaited = new Set(awaited);
+  if (!hasCanary && awaited.length === 0)
     throw noCanaryError(witnesses.length, affected.length, noCanaryRemedy(offline, input.policy));
   const ruleTrials = ruleTrialsIn(input, input.routers);
   const trials = [...trialsIn(input, fleet), ...ruleTrials].filter(
@@ -153,27 +160,34 @@ export function planStages(given: StageInput): StagePlan | null {
   const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const candidates = bestFirst(affected.filter(canTakePart), input, { trials, ruleTrials, appliedOf, sharedOf });
+  const candidates = bestFirst(hasCanary ? affected.filter(canTakePart) : [], input, {
+    trials,
+    ruleTrials,
+    appliedOf,
+    sharedOf,
+  });
   // Under a policy, offline routers go last, when others have tried their data.
   const away = input.policy ? [] : all.filter((id) => staged.has(id) && !views.get(id)?.online && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
-  const sized = chooseStages(input, { all, candidates, away, bystanders });
+  const sized = chooseStages(input, { all: all.filter((id) => !isAwaited.has(id)), candidates, away, bystanders });
   if (input.sizes[0]?.type === 'selector') refuseUncheckedStage(input.sizes[0].text, new Set(sized[0]), trials, atOnce);
   const chosen = withExposedFirst(sized, candidates, input);
-  const ordered = splitStages(chosen, candidates, input, ruleTrials);
+  const ordered = hasCanary ? splitStages(chosen, candidates, input, ruleTrials) : chosen;
   const isUrgent = (id: string) =>
     input.undoes && canTakePart(id) && needsUndoFirst(appliedOf(id), targets.changedTypesOf(id));
   const hurried = withFirst(new Set([...(ordered[0] ?? []), ...affected.filter(isUrgent)]), ordered);
-  const own = withFirst(firstOfReplacement(hurried, input), hurried);
+  const replacing = withFirst(firstOfReplacement(hurried, input), hurried);
+  const early = new Set([...candidates, ...(hasCanary ? (replacing[0] ?? []) : [])]);
+  const own = withOpenStage(replacing, awaited, input.sizes, (id) => early.has(id)).map((stage) => [...stage]);
   const { inherited = [], holders = [] } = input.replacement ?? {};
   const plan = withInheritance({ stages: own, writes: assignStages(placed, own) }, inherited, holders);
   const { stages } = plan;
   const remedy = `${largePlanRemedy} To give the change to all routers at once, add ${withoutStages}.`;
   refuseLargePlan(jsonBytes(plan), planBytesMax, remedy);
-  const early = new Set(stages.slice(0, -1).flat());
+  const testing = new Set([...stages.slice(0, -1).flat(), ...awaited]);
   const isUnstaged = ({ placement, concerned }: Placed): boolean =>
     placement.type === 'shared'
-      ? !placement.routers.some((id) => early.has(id))
+      ? !placement.routers.some((id) => testing.has(id))
       : placement.type === 'last' && concerned.size > 0;
   return {
     plan,
@@ -181,6 +195,7 @@ export function planStages(given: StageInput): StagePlan | null {
     unable: affected.filter((id) => !canTakePart(id)),
     unhealthy,
     stopped,
+    ...(awaited.length > 0 && { awaited }),
     repeated: input.repeated,
     ...(input.replacement && { holders: holdersIn(stages, input.replacement) }),
   };

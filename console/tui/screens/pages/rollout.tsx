@@ -3,6 +3,7 @@
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { withoutChangeText } from '../../../../messaging/rules/rollout/reports.js';
+import { awaitedText } from '../../../../messaging/rules/rollout/windows.js';
 import type { WireError } from '../../../../messaging/wire/errors.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
@@ -110,7 +111,7 @@ function listedSpans(rollout: RolloutSummary, isShown: boolean, nextKey: string 
     : paused
       ? 'paused'
       : waiting
-        ? 'waiting for a window'
+        ? `waiting for ${awaitedText(waiting)}`
         : driven
           ? 'running'
           : 'standing still';

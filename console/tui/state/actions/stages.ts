@@ -207,7 +207,7 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
       state,
       'info',
       isMoving(rollout)
-        ? `${what} continues on the leader when the next window opens.`
+        ? `${what} continues on the leader when ${rollout.waiting?.[0]?.offline ? 'a router comes online' : 'the next window opens'}.`
         : `${what} is ${pauseText(rollout)}.`,
     );
   // The Rollout screen shows the cause too.

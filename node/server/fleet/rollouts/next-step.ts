@@ -73,6 +73,7 @@ export function judgedAgainInMs(
   { sinceStepMs, at }: { readonly sinceStepMs: number; readonly at: number },
 ): number {
   if ((rollout.waiting?.[0]?.until ?? -Infinity) - at > beforeWindowMs) return beforeWindowMs;
+  if (rollout.waiting?.[0]?.offline) return beforeWindowMs / 2;
   const routers = rollout.stages.reduce((sum, count) => sum + count, 0);
   const shortestMs = Math.min(2_000, Math.max(50, routers / 3));
   const bakeLeftMs = progress?.state === 'baking' ? progress.bakeLeftMs : 0;

@@ -130,7 +130,7 @@ export class PolicyGuard {
    * @throws QuorateError `policy-violation`; `check-failed` if no stage could pass, with or without a policy
    */
   admit(
-    rollout: RolloutStart & Pick<ProposedRollout, 'holders'>,
+    rollout: RolloutStart & Pick<ProposedRollout, 'holders' | 'openStage'>,
     failures: StagedRollout['failures'],
     isOverridden: boolean,
   ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {

@@ -61,6 +61,7 @@ export function decideStage(all: StageFacts): StageDecision {
     // Rule 4: a stage passes on evidence.
     awaitPossibleCanaries(facts, evidence) ??
     chargeRefusalsOfUnseenData(facts, evidence) ??
+    awaitOfflineCanaries(facts, evidence) ??
     requireHealthCheck(facts, evidence) ??
     requireGoodRouter(facts, evidence) ??
     limitUntriedRouters(facts, evidence) ??
@@ -150,6 +151,15 @@ function awaitPossibleCanaries(facts: StageFacts, { users }: Evidence): StageDec
   return users.some(({ presence }) => presence === 'unknown') ? waitOrFail(facts) : undefined;
 }
 
+/** A router that has tried the change without confirming it ends this wait, so that the stage is decided by the later rules. */
+function awaitOfflineCanaries(facts: StageFacts, { judged, users, unchecked }: Evidence): StageDecision | undefined {
+  const own = judged.filter(({ stage }) => stage === facts.stage);
+  const routers = idsOf(users.filter(({ presence }) => presence === 'offline'));
+  if (!facts.isOpen || routers.length === 0 || unchecked.length > 0 || own.some((each) => isAsBefore(each)))
+    return undefined;
+  return { type: 'offline', routers, bakesFirst: own.some(hasJustChanged(facts)) };
+}
+
 /**
  * A troubled router that does not run the change counts after all if no other router has taken its data, or is left to
  * try it. Its earlier fault may explain the refusal, but the data is then untested, and runs nowhere.
@@ -225,6 +235,11 @@ function openSubjects(facts: StageFacts, untestedOf: (router: Router) => readonl
   const current = facts.given.filter(({ stage }) => stage === facts.stage);
   const present = current.filter(({ state }) => state.type !== 'offline');
   const own = present.flatMap(untestedOf);
+  if (facts.isOpen) {
+    const subjects = facts.later.flatMap((router) => [...new Set(untestedOf(router))]);
+    const spreading = [...Map.groupBy(subjects, (each) => each)].filter(([, all]) => all.length > facts.firstSize);
+    return [wholeChange, ...own, ...spreading.map(([subject]) => subject)];
+  }
   if (!facts.hasLostCanary && present.length === current.length) return own;
   // What a missing router was to test needs another canary if its next stage is larger than the first.
   const uses = facts.later.flatMap((router) => untestedOf(router).map((subject) => ({ subject, stage: router.stage })));

@@ -252,8 +252,9 @@ export function factsOf(
   const sizeOf = (at: number): number => (plan.stages[at - 1]?.length ?? 0) - earlyRouters(rollout, at).length;
   // The unhealthy routers in the first stage of an undo do not entitle it to more canaries.
   const urgent = rollout.undoes ? (plan.stages[0] ?? []).filter((id) => conditionOf(id).wasUnhealthy).length : 0;
-  const firstSize = urgent > 0 ? Math.max(1, sizeOf(1) - urgent) : sizeOf(1);
-  const untriedMax = reservation?.limit ?? Infinity;
+  const isOpen = rollout.openStage === stage;
+  const firstSize = urgent > 0 || rollout.openStage ? Math.max(1, sizeOf(1) - urgent) : sizeOf(1);
+  const untriedMax = reservation?.limit ?? (isOpen ? firstSize : Infinity);
   const reached = new Set(given.flatMap(({ id, state }) => (state.type === 'offline' ? [] : id)));
   const ahead = stage < plan.stages.length ? [...others.map(({ id }) => id), ...(rollout.healthyElsewhere ?? [])] : [];
   const othersOnline = [...reports.values()].filter(({ id, presence }) => presence !== 'offline' && !reached.has(id));
@@ -279,7 +280,8 @@ export function factsOf(
     followsHalt: rollout.replaced?.halted === true,
     isOverdue: watch.waitedMs(nowMs) >= (timeoutMs ?? Infinity),
     firstSize,
-    roundSize: Math.min(firstSize, sizeOf(stage), untriedMax),
+    roundSize: isOpen ? 1 : Math.min(firstSize, sizeOf(stage), untriedMax),
+    isOpen,
   };
 }
 

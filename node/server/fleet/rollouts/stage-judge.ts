@@ -203,8 +203,9 @@ export function judgeStage(
   const online = counted.flatMap(
     ({ id, state, report }) => (report.presence === 'online' && state.type !== 'waiting' && reports.get(id)) || [],
   );
-  const isBaking = decision.type === 'add' || decision.type === 'pass' || decision.type === 'window';
-  const isUnchanged = decision.type === 'window' && !decision.bakesFirst;
+  const rests = decision.type === 'window' || decision.type === 'offline';
+  const isBaking = decision.type === 'add' || decision.type === 'pass' || rests;
+  const isUnchanged = rests && !decision.bakesFirst;
   const bakeMs = facts.hasPassed || isUnchanged || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
   const timeoutMs = rollout.drive?.timeoutMs ?? 0;
   if (!isBaking) watch.wait(nowMs);
@@ -219,6 +220,7 @@ export function judgeStage(
       {
         wait: 'waiting',
         window: isBaked ? 'waiting' : 'baking',
+        offline: isBaked ? 'waiting' : 'baking',
         fail: 'failed',
         add: 'baking',
         pass: isBaked ? 'passed' : 'baking',
@@ -228,6 +230,7 @@ export function judgeStage(
     routers: {
       ...stageSummary(counted, failed, { model, position }),
       ...onlyNamed(facts, background, decision.type === 'pass' ? decision.untried : []),
+      ...(decision.type === 'offline' && { waiting: [{ until: null, offline: true, ...listOf(decision.routers) }] }),
     },
     ...(excused.length > 0 && { excused: [...excused] }),
     ...(harmedByOthers.length > 0 && { harmedByOthers }),
@@ -252,7 +255,7 @@ export function judgeStage(
       decision.type === 'fail'
         ? { reason: failureText(progress, cause), spared: decision.spared, isForeign: decision.isForeign }
         : undefined,
-    waiting: decision.type === 'window' && isBaked ? progress.routers.waiting : undefined,
+    waiting: rests && isBaked ? progress.routers.waiting : undefined,
     canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
   };
   const judged = watch.settle(current, decision, Math.min(rollout.bakeMs, timeoutMs / 2), nowMs);
@@ -271,13 +274,14 @@ function overdueText(facts: ReportedStage, routers: ReportSummary, timeoutMs: nu
   return isCutOff(facts) ? cutOffText(facts.silent, timeoutMs) : timeoutText(routers, timeoutMs);
 }
 
+const listOf = (ids: readonly string[]) => ({ count: ids.length, routers: ids.slice(0, rolloutListedMax) });
+
 /** The routers that are listed beside the counts. */
 function onlyNamed(
   facts: ReportedStage,
   background: ReadonlySet<string>,
   untried: readonly string[],
 ): Pick<ReportSummary, 'untried' | 'background' | 'silent' | 'fallenIll'> {
-  const listOf = (ids: readonly string[]) => ({ count: ids.length, routers: ids.slice(0, rolloutListedMax) });
   const named = new Set([...untried, ...facts.given.map(({ id }) => id)]);
   const silent = facts.silent.filter((id) => !named.has(id));
   const awaited = facts.given.filter(

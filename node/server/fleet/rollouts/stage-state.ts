@@ -76,6 +76,8 @@ export interface StageFacts {
   readonly hasPassed: boolean;
   /** Whether a router of the stage was revoked, retired or given other configs. */
   readonly hasLostCanary: boolean;
+  /** Set if the stage was planned without routers. It has to test all data that is untried, and waits for offline routers. */
+  readonly isOpen?: boolean;
   /** Whether the rollout replaces one that stood still, because routers could not return to the earlier data. */
   readonly followsHalt: boolean;
   /** Whether the routers have had their time to apply the change. */
@@ -108,6 +110,8 @@ export type StageDecision =
    * first.
    */
   | { readonly type: 'window'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
+  /** The stage waits until one of these routers of later stages is online, because no other can test their data. */
+  | { readonly type: 'offline'; readonly routers: readonly string[]; readonly bakesFirst: boolean }
   /** These routers have failed within the tolerance. The stage is decided again without them. */
   | { readonly type: 'excuse'; readonly routers: readonly string[] }
   | StageFailure

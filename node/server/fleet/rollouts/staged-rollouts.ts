@@ -11,6 +11,7 @@ import {
   hasStagePassed,
   isPaused,
   isUnfinished,
+  openStageOf,
   type RolloutPlan,
   type RolloutSummary,
   type RolloutView,
@@ -143,8 +144,9 @@ export class StagedRollouts {
     if (plan !== asked && storedPlan !== undefined) throw skippedCanaryError();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
+    const openStage = former.isGateRaised ? openStageOf(plan) : undefined;
     const admitted = leading.policy.admit(
-      { ...given, plan, retry, holders, allowRemoval },
+      { ...given, plan, retry, holders, allowRemoval, openStage },
       failures,
       leading.overridesPolicy,
     );
@@ -168,6 +170,7 @@ export class StagedRollouts {
         startedBy,
         startedAt,
         stages,
+        openStage,
         offline: [],
       },
       plan,
