@@ -73,6 +73,7 @@ async function prepareApply(
     held: held.entities,
     before,
     aborted,
+    now: given.now,
   });
   const { steps, writes, after } = view.plan;
   const deletions = steps.filter(({ type }) => type === 'deleted').length;

@@ -1,5 +1,6 @@
 /** Divides the plan of `apply` between the unfinished rollouts and the command itself. */
 
+import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
 import { isPaused } from '../../../messaging/wire/schemas/stages.js';
@@ -25,6 +26,8 @@ interface Planned {
   readonly before: readonly Entity[];
   /** The rollouts that this command has aborted. */
   readonly aborted: readonly UnfinishedRollout[];
+  /** Whether the command has `--now`. */
+  readonly now?: boolean | undefined;
 }
 
 export async function planAroundRollouts(context: CommandContext, state: RolloutState, planned: Planned) {
@@ -96,11 +99,11 @@ function asFullyDelivered(comparison: RolloutComparison): RolloutComparison {
 /**
  * Returns the rollout that this `apply` replaces (rule 7). A rollout is replaced if the files give its entities other values. It
  * is also replaced if it overlaps with the rest of the change, unless it will end by itself soon, or is paused for an approval,
- * which the replacement would skip.
+ * which the replacement would skip. An urgent change of one router needs no rollout, and leaves the others waiting.
  */
 async function replacedBy(
   { client }: RolloutState,
-  { whole, before }: Planned,
+  { whole, before, now }: Planned,
   comparisons: readonly RolloutComparison[],
 ) {
   const stalled = comparisons.filter(isReplaceable);
@@ -109,7 +112,9 @@ async function replacedBy(
     ({ unfinished: { rollout, driven } }) => !isPaused(rollout) && (!driven || rollout.waiting),
   );
   if (contradicted !== undefined || unapproved.length === 0) return contradicted;
-  const rest = { steps: withoutDelivered(whole.plan, before, comparisons).writes, before };
+  const { writes, after } = withoutDelivered(whole.plan, before, comparisons);
+  const rest = { steps: writes, before, after };
+  if (now && targetsOf(rest).routers.length < 2) return undefined;
   const routers = await allRouters(client);
   return unapproved.find(({ unfinished }) => sharedPart(unfinished, rest, routers) !== undefined);
 }

@@ -34,7 +34,8 @@ async function nowReleasesWaitingData({ state, intent, change, author }: Facts):
   const waiting = state.unfinished.filter((each) => each.rollout.waiting && each !== intent.files?.replaced);
   const routers = author.isNow && waiting.length > 0 ? await allRouters(state.client) : undefined;
   return waiting.flatMap((each) => {
-    const shared = routers && sharedPart(each, change, routers);
+    const reached = each.details.stages.slice(0, each.rollout.stage).flat();
+    const shared = routers && reached.some((id) => targetsOf(change).has(id)) && sharedPart(each, change, routers);
     return shared
       ? `with --now, ${shared} also takes what the rollout of ${each.rollout.title} has written for it, without waiting for the window`
       : [];
