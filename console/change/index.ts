@@ -48,7 +48,7 @@ import {
 } from './rollout/flows/wait.js';
 import { pausedRefusal } from './rollout/plan/refusal-text.js';
 import type { RolloutState } from './rollout/plan/rollout-state.js';
-import { readRolloutState } from './rollout/plan/rollout-state.js';
+import { hasDefaults, readRolloutState } from './rollout/plan/rollout-state.js';
 import { type StageFlags, stagingOf } from './rollout/plan/stage-flags.js';
 import { isCheckedWhenNew } from './write/checks.js';
 import { type Author, authorOf, type IntendedWrite, type Intent } from './write/intent.js';
@@ -208,7 +208,15 @@ async function writeAtOnce({ context, session: { client }, given }: Run, write: 
     const described =
       waits && position === null && entities ? await describedIn(client, [...entities]) : describedBy(intent);
     if (position === null && described === undefined) return undefined;
-    const awaited = { position, described, stopping: plan.stopping, otherTimeline: write.otherTimeline };
+    // A repeated run waits as long as the stages of the first run would have.
+    const awaitsProbation = position === null ? intent.staging?.awaitsProbation : state !== null && hasDefaults(state);
+    const awaited = {
+      position,
+      described,
+      awaitsProbation,
+      stopping: plan.stopping,
+      otherTimeline: write.otherTimeline,
+    };
     return (await waitForRouters(context, client, settings, awaited))?.routers;
   };
   await write.writeAtOnce(plan, awaitRouters, waits);
@@ -233,11 +241,12 @@ async function reportRollout(
 async function rollOut(
   context: CommandContext,
   state: RolloutState,
-  { waitTimeoutMs, requestId, now }: RunSettings,
+  given: RunSettings,
   { staging, input, files }: Intent,
   { continues, staged }: WritePlan,
 ): Promise<CompletedRollout | null> {
   const { client } = state;
+  const { waitTimeoutMs, requestId, now } = given;
   const drive = { ...staging, timeoutMs: waitTimeoutMs, now };
   let last: CompletedRollout | null = null;
   for (const each of continues ?? []) {
@@ -249,7 +258,10 @@ async function rollOut(
   }
   if (last !== null) return last;
   if (staged === undefined) return null;
-  const start = await prepareRollout(client, { ...staged, plannedAt: files?.position }, requestId);
+  // A policy makes a rollout of a change for one router, which is still watched like any other such change.
+  const isForOne = staged.isOptional && staged.planned.plan.stages.flat().length === 1 && isWaiting(given);
+  const awaitsProbation = staged.awaitsProbation || isForOne;
+  const start = await prepareRollout(client, { ...staged, awaitsProbation, plannedAt: files?.position }, requestId);
   context.signal.throwIfAborted();
   // If a signal arrives during the request, the rollout may have started, and must still be paused.
   const rollout = await delayingExit(start().then((started) => pausedIfInterrupted(context, client, started)));

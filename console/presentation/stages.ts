@@ -4,6 +4,7 @@ import { excusedText, foreignHarmText } from '../../messaging/rules/rollout/repo
 import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules/rollout/reports.js';
 import { awaitedText, waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
+import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
 import {
   isPaused,
   type RolloutView,
@@ -59,6 +60,7 @@ export function stageStateText({ state, bakeLeftMs, routers, harmedByOthers }: S
   if (state === 'waiting' && routers.silent && routers.counts.pending === 0) return 'waiting';
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;
+  if (bakeLeftMs === 0 && routers.onProbation) return probationText(routers.onProbation);
   if (bakeLeftMs === 0) return 'baked, waiting to hear from each router';
   return `baking, ${formatDuration(Math.ceil(bakeLeftMs / 1_000) * 1_000)} left`;
 }
@@ -69,8 +71,12 @@ export function sparedText({ stages, stage }: StagedRollout): string {
   return spared === 0 ? 'it had reached its last stage' : `${plural(spared, 'router')} never had the change`;
 }
 
-export function bakeText(bakeMs: number): string {
-  return bakeMs === 0 ? 'no bake time' : `bake time ${formatDuration(bakeMs)}`;
+export const probationText = ({ routers, count }: NonNullable<ReportSummary['onProbation']>): string =>
+  `waiting for the end of the probation on ${namesText(routers, count)}`;
+
+export function bakeText({ bakeMs, awaitsProbation }: Pick<StagedRollout, 'bakeMs' | 'awaitsProbation'>): string {
+  if (bakeMs === 0) return 'no bake time';
+  return `bake time ${formatDuration(bakeMs)}${awaitsProbation ? ', or until the probation ends' : ''}`;
 }
 
 export function undoneText({ kept }: StagedRollout): string {

@@ -29,6 +29,7 @@ import { isRulesConfig } from '../rollout/plan/delivered-rules.js';
 import { affectsRouters, changeOfWrites } from '../rollout/plan/edit-plan.js';
 import { enablingRefusal } from '../rollout/plan/enabled-routers.js';
 import { replacementWarnings } from '../rollout/plan/replace.js';
+import { hasDefaults } from '../rollout/plan/rollout-state.js';
 import { baselineRefusal } from './baseline-refusal.js';
 import { handEditWarnings } from './hand-edits.js';
 import type { Facts, Findings, IntendedWrite } from './intent.js';
@@ -88,8 +89,7 @@ async function baseline({ state: { client, leader }, intent }: Facts): Promise<F
 }
 
 async function enabledRouters({ state, change }: Facts): Promise<Findings> {
-  const isGuarded = state.policy ? !state.isAtOnce : state.defaultStages !== null;
-  return isGuarded ? [(await enablingRefusal(state.client, change)) ?? []].flat() : [];
+  return hasDefaults(state) ? [(await enablingRefusal(state.client, change)) ?? []].flat() : [];
 }
 
 function replacement({ intent: { files }, change, delivery: { staged } }: Facts): Findings {

@@ -168,16 +168,22 @@ export type StagedEdit =
   (Edit & Pick<IntendedWrite, 'unquoted'>) | { readonly undo: UndoTarget; readonly plan: CheckedUndo };
 
 /** A change with its stages, ready to be rolled out. */
-export interface PreparedEdit extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'> {
+export interface PreparedEdit
+  extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'awaitsProbation' | 'tolerate'> {
   readonly warnings?: readonly string[];
 }
 
 /** @throws QuorateError if the edit cannot have these stages */
 export async function prepareEdit(
   { client, author, signal }: Planning,
-  { edit, sizes, bakeMs }: Pick<Staging, 'sizes' | 'bakeMs'> & { readonly edit: StagedEdit },
+  {
+    edit,
+    sizes,
+    bakeMs,
+    awaitsProbation,
+  }: Pick<Staging, 'sizes' | 'bakeMs' | 'awaitsProbation'> & { readonly edit: StagedEdit },
 ): Promise<PreparedEdit> {
-  const flags = { stages: sizes, bakeMs, retry };
+  const flags = { stages: sizes, bakeMs: awaitsProbation ? undefined : bakeMs, retry };
   const state = await readRolloutState(client, flags);
   const intent: Intent =
     'undo' in edit

@@ -240,6 +240,8 @@ export interface StagesOverlay extends Dialog {
 export interface StageSettings {
   readonly sizes: readonly StageSize[];
   readonly bakeMs: number;
+  /** Set until somebody chooses a bake time. */
+  readonly awaitsProbation?: boolean;
 }
 
 export interface StageForm {

@@ -40,6 +40,8 @@ export interface ProgramReport {
    * rejects nothing, and undefined if the router reports this for none of its programs.
    */
   readonly runs: ReadonlyMap<string, string> | undefined;
+  /** Whether the program may still take its data back by itself. Undefined if the router does not say. */
+  readonly isOnProbation?: boolean;
   /** Present if the program has new data that waits for the window. */
   readonly waiting?: NonNullable<WindowReport['waiting']>[number] | undefined;
 }
@@ -199,7 +201,7 @@ function programsIn(applied: Applied): readonly ProgramReport[] {
 }
 
 function entryOf(
-  { heldUp, drift, driftTypes, notServing, unchanged, runs, uncheckedTypes, window }: Applied,
+  { heldUp, drift, driftTypes, notServing, unchanged, runs, uncheckedTypes, window, onProbation }: Applied,
   program: Pick<ProgramReport, 'types' | 'health' | 'isIdle' | 'check' | 'rejected'>,
 ): ProgramReport {
   const { types } = program;
@@ -211,6 +213,7 @@ function entryOf(
     hasDrifted: Boolean(drift?.length) && own(driftTypes ?? types).length > 0,
     lostTypes: own(notServing),
     unchangedTypes: own(unchanged),
+    ...(onProbation && { isOnProbation: own(onProbation).length > 0 }),
     ...(window?.waiting && { waiting: window.waiting.find((each) => own(each.types).length > 0) }),
     runs: runs && new Map(Object.entries(runs).filter(([type]) => types.includes(type))),
   };

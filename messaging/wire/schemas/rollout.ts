@@ -155,6 +155,8 @@ export const appliedSchema = z.object({
   heldUp: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /** The types whose data the router may still take back by itself. If absent, a probation is assumed to last 60 s. */
+  onProbation: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** True if the program does nothing with configs of other types, so that those do not count as applied. */
   ignoresOtherTypes: z.boolean().optional(),
   /** Only from an agent, also if it is empty: the types whose rule has no health check. */
@@ -296,6 +298,8 @@ export const rolloutSchema = z.object({
   fallenIll: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** In a staged rollout: offline routers of later stages whose new data no online router could test. */
   untried: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
+  /** In a stage that waits for probations: the routers that may still take the change back. */
+  onProbation: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** True if the change concerns routers, and none of them is online. */
   unconfirmed: z.boolean().optional(),
   /** The ids that `list` asked for. Absent if they exceed 256 KiB. */

@@ -52,6 +52,8 @@ export const runningConfigSchema = z.object({
    * the state may be `current`. `unproven`: the report allows no conclusion. `waiting`: its window is closed.
    */
   cause: z.enum(configCauses).optional(),
+  /** Only with `causes`: `running` while the routers may still take current data back, and `unknown` if they do not report that. */
+  probation: z.enum(['running', 'unknown']).optional(),
   /** Only with `change`: whether that command has changed this config of these routers, and no later one has. */
   changed: z.boolean().optional(),
   /** Unless the state is `current` or `staged`: the change that gave the routers the model's data. */
@@ -101,6 +103,7 @@ export function runningKeyOf(row: RunningConfig): string {
     state,
     reason,
     cause,
+    row.probation,
     changed,
     unhealthy,
     unchanged,

@@ -74,6 +74,8 @@ export const rolloutStartSchema = z.object({
   input: z.string().max(64),
   /** How long the routers of a stage must stay connected and healthy. */
   bakeMs: z.number().min(0).max(bakeMsMax),
+  /** Makes each stage last until the probation of its changed programs has ended too, but at most 5 minutes for that. */
+  awaitsProbation: z.boolean().optional(),
   tolerate: toleranceSchema.optional(),
   /** For an undo in stages: the position of the change that it takes back. */
   undoes: z.string().max(32).optional(),
@@ -146,6 +148,8 @@ export const stagedRolloutSchema = z.object({
   undoes: z.string().optional(),
   input: z.string(),
   bakeMs: z.number(),
+  /** Set if each stage also lasts until the probation of its changed programs has ended. */
+  awaitsProbation: z.boolean().optional(),
   tolerate: z.string().optional(),
   /** Present if the rollout was started under a policy, which then keeps it from skipping a stage. */
   reservation: admissionSchema.optional(),

@@ -23,7 +23,7 @@ import type { DriveSettings } from './drive-options.js';
 interface PlannedRollout
   extends Pick<
       ApiParams<'rollout.start'>,
-      'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces' | 'plannedAt' | 'undoes'
+      'input' | 'bakeMs' | 'awaitsProbation' | 'tolerate' | 'retry' | 'replaces' | 'plannedAt' | 'undoes'
     >,
     Pick<DriveSettings, 'timeoutMs' | 'untilStage'>,
     Pick<AllowedChange, 'allowRemoval'> {
@@ -37,7 +37,7 @@ export async function prepareRollout(
   planned: PlannedRollout,
   requestId?: string,
 ): Promise<(options?: RequestOptions) => Promise<StagedRollout>> {
-  const { input, bakeMs, tolerate, retry, replaces, plannedAt, undoes, untilStage } = planned;
+  const { input, bakeMs, awaitsProbation, tolerate, retry, replaces, plannedAt, undoes, untilStage } = planned;
   const { steps, plan } = await writeWindowsFirst(client, planned);
   // The rollout is named after a shared config if it has one, because a shared config is the main reason for stages.
   const shared = plan.writes.findIndex((write) => write.shared === true);
@@ -49,7 +49,16 @@ export async function prepareRollout(
   await upload(client, [...outlineOf(plan).roots, ...(pieces ?? [])]);
   const given = pieces === undefined ? { plan } : { storedPlan: { contents: pieces[0] } };
   const drive = { timeoutMs: planned.timeoutMs ?? stageTimeoutDefaultMs, untilStage };
-  const settings = { input, bakeMs, tolerate, retry, undoes, drive, allowRemoval: planned.allowRemoval?.slice() };
+  const settings = {
+    input,
+    bakeMs,
+    awaitsProbation,
+    tolerate,
+    retry,
+    undoes,
+    drive,
+    allowRemoval: planned.allowRemoval?.slice(),
+  };
   const params = { id, title, ...given, ...settings, replaces, plannedAt };
   const patience = pieces && { attemptMs: largeStartMs, timeoutMs: largeStartMs };
   return (options) => client.request('rollout.start', params, { ...patience, ...options });

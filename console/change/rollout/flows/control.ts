@@ -235,7 +235,7 @@ function rolloutLines(context: CommandContext, view: RolloutView): readonly stri
   const how = state === 'undoing' ? 'being undone' : paused || !driven ? stopped : moving;
   const failure = rollout.halted ?? (progress?.state === 'failed' ? failureText(progress) : undefined);
   return [
-    `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
+    `${head}: ${how}, ${bakeText(rollout)}`,
     ...rows,
     ...(isReturning(rollout) ? [`  ${returnText(rollout.returning)}`] : []),
     ...(progress === null

@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
 import { pauseText } from '../../../../messaging/rules/rollout/events.js';
+import { probationWarning } from '../../../../messaging/rules/rollout/probation.js';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rules/rollout/reports.js';
 import { awaitedText, waitingText } from '../../../../messaging/rules/rollout/windows.js';
@@ -99,6 +100,8 @@ export async function followRollout(
       if (event.rollout.stage === stages.length || isPaused(event.rollout)) routers = event.progress.routers;
       const mark = event.progress.routers.counts.applied > 0 ? out.style('good', '✔') : ' ';
       print(`  ${mark} ${clean(outcomeText(event.progress.routers))}`);
+      const { onProbation } = event.progress.routers;
+      if (onProbation) out.warn(probationWarning(onProbation.routers, onProbation.count));
     } else line.showText(progressText(event.progress));
   };
   const ended = await delayingExit(

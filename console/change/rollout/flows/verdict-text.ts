@@ -6,6 +6,7 @@ import {
   faultCauses,
   type RouterConfig,
 } from '../../../../messaging/rules/rollout/command-verdict.js';
+import { probationWarning } from '../../../../messaging/rules/rollout/probation.js';
 import { heldRemedy, isHeld, namesText, reasonsText } from '../../../../messaging/rules/rollout/reports.js';
 import { byText, exactDuration, plural } from '../../../../messaging/util/words.js';
 import { rulesType } from '../../../../messaging/wire/kinds/config.js';
@@ -150,6 +151,7 @@ export function warningsOf(
     ...(unproven.length > 0
       ? [`no handler reports on the configs of ${namesOf(unproven)}, so it is unknown whether a program runs them`]
       : []),
+    ...(summary.onProbation ? [probationWarning(summary.onProbation.routers, summary.onProbation.count)] : []),
     ...(superseded ? [`a later change replaced this one before ${plural(superseded, 'router')} had confirmed it`] : []),
     ...(unhealthy ? [`the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`] : []),
     ...(unread.length > 0

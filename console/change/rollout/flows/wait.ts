@@ -6,7 +6,8 @@ import { plural } from '../../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { rejectionRevertIdOf } from '../../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
-import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
+import type { Applied, ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
+import { probationText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type CommandContext, followUp } from '../../../terminal/context.js';
 import { StatusLine } from '../../../terminal/progress.js';
@@ -47,6 +48,8 @@ export interface Awaited {
   readonly otherTimeline?: string | undefined;
   /** See `routers.rollout`. */
   readonly lostAfter?: Position | undefined;
+  /** Whether the wait lasts until no router can take its new config back. */
+  readonly awaitsProbation?: boolean | undefined;
   /** The routers that a rollout has found to be within the tolerance. */
   readonly excused?: readonly string[] | undefined;
   /** Set after the last stage of a rollout. The stages have already judged the restarts of routers, and printed the summary. */
@@ -117,6 +120,7 @@ export async function waitForRouters(
     timeoutMs,
     tolerate: given.tolerate,
     excused,
+    awaitsProbation: awaited.awaitsProbation,
     readConfigs: async () =>
       (await readConfigs(client, position ?? undefined, described)).filter(
         ({ router }) => !selection.unadopted.has(router),
@@ -238,7 +242,15 @@ async function follow(
   { stopping = [], hasPassedStages }: Partial<Awaited> = {},
 ): Promise<WriteOutcome> {
   const line = new StatusLine(out);
-  const onProgress = (summary: ReportSummary): void => line.showText(`Waiting for routers: ${outcomeText(summary)}`);
+  let isAnnounced = false;
+  const onProgress = (summary: ReportSummary): void => {
+    if (summary.onProbation && !isAnnounced) {
+      isAnnounced = true;
+      line.end();
+      out.note(`Applied; ${probationText(summary.onProbation)}. --no-wait returns at once.`);
+    }
+    line.showText(`Waiting for routers: ${outcomeText(summary)}`);
+  };
   const outcome = await followWrite(client, { ...options, signal, onProgress })
     .then(async (each) => ({ ...each, summary: await withStopped(client, each.summary, stopping) }))
     .catch((error: unknown) => {

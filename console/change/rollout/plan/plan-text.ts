@@ -16,9 +16,10 @@ export function planLines(
   { plan, unstaged, unable, unhealthy, stopped, repeated, holders, awaited = [] }: StagePlan,
   {
     bakeMs,
+    awaitsProbation,
     tolerate,
     beginsAt = [],
-  }: { readonly bakeMs: number; readonly tolerate?: string | undefined } & Pick<StagedWrite, 'beginsAt'>,
+  }: Pick<StagedWrite, 'bakeMs' | 'awaitsProbation' | 'tolerate' | 'beginsAt'>,
 ): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
   const routers = plan.stages.flat().length === 1 ? 'router' : 'routers';
@@ -27,7 +28,7 @@ export function planLines(
   const note = (listed: readonly string[], text: string) =>
     listed.length === 0 ? [] : [`${text}: ${namesText(listed, listed.length)}`];
   return [
-    `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
+    `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText({ bakeMs, awaitsProbation })}`,
     ...beginsAt.map((at, place) => `stage ${place + 1} can begin at ${openingText(at)}`),
     ...(tolerate === undefined ? [] : [toleranceText(plan.stages, tolerate)]),
     ...(repeated === undefined ? [] : [clean(repetitionText(repeated))]),

@@ -35,6 +35,10 @@ export async function readRolloutState(
   return { client, leader, policy, defaultStages, isOverride, isAtOnce, allowRemoval: given.allowRemoval, unfinished };
 }
 
+/** Whether the write is left to a policy, the stored or the default one, and has not asked to be made at once. */
+export const hasDefaults = ({ policy, defaultStages, isAtOnce }: RolloutState): boolean =>
+  policy ? !isAtOnce : defaultStages !== null;
+
 /** The state as if these rollouts had ended, so that they neither lock entities nor reserve routers. */
 export function withoutRollouts(state: RolloutState, ended: readonly UnfinishedRollout[]): RolloutState {
   const { policy } = state;

@@ -10,6 +10,8 @@ import type { DriveSettings } from '../drive/drive-options.js';
 export interface Staging extends DriveSettings {
   readonly sizes: readonly StageSize[];
   readonly bakeMs: number;
+  /** Set if nobody has chosen the bake time. A stage then lasts until the probation of its programs has ended. */
+  readonly awaitsProbation?: boolean;
   readonly tolerate?: string;
   readonly spread?: string | undefined;
   /** True if no flag insists on stages. They are then used only for routers that get new data. */
@@ -69,11 +71,13 @@ export function stagingOf(given: StageFlags, { policy, defaultStages }: Policies
       'Add stages, such as --stages 1,25%,100%.',
     );
   }
+  const chosenBakeMs = bakeMs ?? policy?.bakeMs ?? given.defaultBakeMs;
   const hasOptions = (bakeMs ?? tolerate ?? spread) !== undefined || detach === true;
   return {
     isDefault,
     sizes,
-    bakeMs: bakeMs ?? policy?.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
+    bakeMs: chosenBakeMs ?? defaultBakeMs,
+    awaitsProbation: chosenBakeMs === undefined,
     timeoutMs: given.waitTimeoutMs,
     tolerate: tolerate ?? policy?.tolerate,
     spread: spread ?? policy?.spread,

@@ -40,7 +40,9 @@ export function hasDefaultStages(state: State, { needsStages }: Reach): boolean 
 function defaultsOf(state: State): StageSettings {
   const policy = servingStatus(state)?.rolloutPolicy;
   const given = policy ? { sizes: parseStages(policy.stages), bakeMs: policy.bakeMs } : state.stageDefaults;
-  return { sizes: given?.sizes ?? builtInStages, bakeMs: given?.bakeMs ?? defaultBakeMs };
+  const bake =
+    given?.bakeMs === undefined ? { bakeMs: defaultBakeMs, awaitsProbation: true } : { bakeMs: given.bakeMs };
+  return { sizes: given?.sizes ?? builtInStages, ...bake };
 }
 
 function writesOf(dialog: ChangeOverlay | UndoOverlay): Extract<Effect, { type: 'plan-stages' }>['edit'] | null {
@@ -88,7 +90,9 @@ export function inStageForm(
   if (action === 'next' && form.focus === 'stages') return show({ ...form, focus: 'bake' });
   if (action === 'next' || action === 'enter') {
     const read = readForm(form);
-    return 'problem' in read ? show(read) : beginStages(state, dialog.aim.edit, read);
+    if ('problem' in read) return show(read);
+    const { edit, settings } = dialog.aim;
+    return beginStages(state, edit, read.bakeMs === settings.bakeMs ? { ...settings, ...read } : read);
   }
   const input = edited(form[form.focus], action, text);
   return input === null ? [state, []] : show({ ...form, [form.focus]: input, problem: null });

@@ -164,6 +164,7 @@ function mergeTwo(one: Applied, other: Applied): Applied {
     ...(one.programs && { programs: one.programs }),
     ...(one.heldUp && { heldUp: one.heldUp }),
     ...(one.notServing && { notServing: one.notServing }),
+    ...(one.onProbation && { onProbation: one.onProbation }),
     ...(one.window && { window: one.window }),
     ...(one.runs && { runs: one.runs }),
     ...(one.configTypes && { configTypes: one.configTypes }),

@@ -113,6 +113,14 @@ export class ConfigGuard {
     return refusal ? { state: 'refused', reason: refusal.reason } : { state: 'running' };
   }
 
+  /** Whether the running data is on probation. Only a health check, or the death of the program itself, can end that badly. */
+  get isOnProbation(): boolean {
+    const { hasHealthCheck, rendering, times } = this.#options.calls;
+    return (
+      this.#state.running !== null && mayGoBack(this.#state) && times.probationMs > 0 && (hasHealthCheck || !rendering)
+    );
+  }
+
   get wanted(): Content | null {
     return this.#state.wanted;
   }
@@ -271,7 +279,7 @@ export class ConfigGuard {
     this.#isCatchingUp = this.#isCheckOverdue();
     this.#enter(task.begin(this.#state, this.#context()));
     while (this.#state.phase.name !== 'idle') {
-      const before = this.health;
+      const before = [this.health, this.isOnProbation];
       const result = await this.#call(this.#state);
       const isUndoAutomatic =
         result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo())?.automatic);
@@ -281,7 +289,7 @@ export class ConfigGuard {
       this.#enter(state);
       await this.#save();
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
-      if (!isDeepStrictEqual(before, this.health)) onChange();
+      if (!isDeepStrictEqual(before, [this.health, this.isOnProbation])) onChange();
     }
     this.#isCatchingUp = false;
     if (this.#hasReportedHeldUp) onChange();

@@ -70,6 +70,7 @@ export function reportOn(
     ...merged,
     ...checked,
     configTypes: all.flatMap(([types]) => types),
+    onProbation: all.flatMap(([types, { guard }]) => (guard?.isOnProbation ? types : [])),
     window: {
       ...window.report(),
       ...(waiting.length > 0 && {

@@ -7,6 +7,7 @@
 import assert from 'node:assert';
 import { obstacleOf } from '../../../../messaging/rules/rollout/config-obstacle.js';
 import { programsTestingRules } from '../../../../messaging/rules/rollout/delivered-rules.js';
+import { probationOf } from '../../../../messaging/rules/rollout/probation.js';
 import {
   type AppliedReport,
   type ProgramReport,
@@ -28,7 +29,9 @@ interface Given {
   readonly data: Data;
 }
 
-export interface Verdict extends Finding, Pick<RunningConfig, 'type' | 'lacks' | 'unhealthy' | 'unchanged'> {
+export interface Verdict
+  extends Finding,
+    Pick<RunningConfig, 'type' | 'lacks' | 'unhealthy' | 'unchanged' | 'probation'> {
   /** The model's config of this type, or else the one that the router has lost. */
   readonly given: ConfigState;
 }
@@ -53,6 +56,7 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
     if (isCurrent(finding))
       return {
         ...common,
+        ...(wanted.has(type) && { probation: probationOf(applied, type) }),
         ...(program?.unchangedTypes.includes(type) && { unchanged: true }),
         ...(wanted.has(type) &&
           reached.some((each) => each?.health?.healthy === false) && {

@@ -36,7 +36,7 @@ export async function runningConfigs(
   let [bytes, last]: [number, string | undefined] = [0, undefined];
   await history.visit(routers, (router) => {
     last = router.id;
-    for (const { given, ran, cause, ...verdict } of verdictsOf(history, router)) {
+    for (const { given, ran, cause, probation, ...verdict } of verdictsOf(history, router)) {
       if (only.config !== undefined && only.config !== given.id && only.config !== ran?.id) continue;
       // A router that was moved to another config may still run the former one.
       const config = ran ?? given;
@@ -47,6 +47,7 @@ export async function runningConfigs(
         config: shared.get(config.id) ? config.name : null,
         routers: [router.id],
         ...(only.causes && cause && { cause }),
+        ...(only.causes && probation && { probation }),
         ...(command && { changed: command.reach.hasChanged(router.id, given.id) && !isReplaced(verdict, command) }),
         ...(!router.online && { offline: true }),
         ...(!router.online && router.applied !== undefined && { reportedMsAgo: [router.lastContactMs] }),

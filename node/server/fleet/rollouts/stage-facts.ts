@@ -1,6 +1,8 @@
 /** Turns the participants of a rollout and their reports into the facts that decide its stage. Pure. */
 
 import { effectOfRules, expectingRules } from '../../../../messaging/rules/rollout/delivered-rules.js';
+import type { Probation } from '../../../../messaging/rules/rollout/probation.js';
+import { probationOf } from '../../../../messaging/rules/rollout/probation.js';
 import { lostTypesOf, programOf } from '../../../../messaging/rules/rollout/programs.js';
 import { handlesType, unintendedStop } from '../../../../messaging/rules/rollout/reports.js';
 import { evidenceOf } from '../../../../messaging/rules/rollout/unchecked.js';
@@ -34,6 +36,8 @@ export type ReportedRouter = GivenRouter & {
   readonly report: RouterReport;
   readonly isElsewhere?: boolean;
   readonly uncheckedTypes?: readonly string[];
+  /** The longest probation among the programs that the current stage has changed. */
+  readonly probation?: Probation;
 };
 export type ReportedStage = Omit<StageFacts, 'given'> & { readonly given: readonly ReportedRouter[] };
 
@@ -178,6 +182,7 @@ export function factsOf(
     const loaded = unchecked.filter(({ type }) => goodTypes.includes(type));
     const hasConfirmedOwnStage =
       participant.stage <= (rollout.passed ?? 0) && !condition.offlineAtStage && !excused.has(id);
+    const probations = participant.stage === stage ? configs.map(({ type }) => probationOf(report.applied, type)) : [];
     const hasMissedIt = report.presence === 'offline' && verdict.state === 'pending';
     return {
       ...routerOf(participant),
@@ -185,6 +190,7 @@ export function factsOf(
       report,
       state,
       isPartlyGood,
+      probation: probations.includes('running') ? 'running' : probations.find(Boolean),
       waitsOffline: state.type === 'offline' && verdict.state === 'waiting',
       isHealthy: report.applied?.health?.healthy,
       isExcused: excused.has(id),

@@ -1,5 +1,6 @@
 /** Keeps the watch of the current stage, asks for its decision, and describes its progress. */
 
+import { watchedForMs } from '../../../../messaging/rules/rollout/probation.js';
 import {
   cutOffText,
   failureText,
@@ -9,6 +10,7 @@ import {
 import { healthReasonOf, lossOf } from '../../../../messaging/rules/rollout/reports.js';
 import { type InChange, inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { uncheckedText } from '../../../../messaging/rules/rollout/unchecked.js';
+import { idsOf } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { boundedCache } from '../../../../messaging/util/caches.js';
 import { cached } from '../../../../messaging/util/memoize.js';
 import { formatDuration } from '../../../../messaging/util/words.js';
@@ -35,6 +37,7 @@ import { returnStateOf } from './replacement.js';
 import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
 import { decideStage } from './stage-decision.js';
 import { factsOf, type Observation, type ReportedRouter, type ReportedStage } from './stage-facts.js';
+import { confirms } from './stage-state.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
@@ -209,7 +212,13 @@ export function judgeStage(
   const bakeMs = facts.hasPassed || isUnchanged || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
   const timeoutMs = rollout.drive?.timeoutMs ?? 0;
   if (!isBaking) watch.wait(nowMs);
-  const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs, timeoutMs) : { leftMs: bakeMs, unheard: [] };
+  const probing =
+    rollout.awaitsProbation && bakeMs > 0 ? counted.filter((each) => each.probation && confirms(each)) : [];
+  const watchedMs = probing.reduce((longest, { probation }) => Math.max(longest, watchedForMs(probation)), bakeMs);
+  const { leftMs, unheard } = isBaking
+    ? watch.bake(watchedMs, online, nowMs, timeoutMs)
+    : { leftMs: watchedMs, unheard: [] };
+  const onProbation = idsOf(probing.filter(({ probation }) => probation === 'running' || leftMs > 0));
   const isBaked = leftMs === 0 && unheard.length === 0;
   const harmedByOthers = (facts.harmedByOthers ?? []).slice(0, rolloutListedMax).map((router) => ({
     router,
@@ -226,10 +235,11 @@ export function judgeStage(
         pass: isBaked ? 'passed' : 'baking',
       } as const
     )[decision.type],
-    bakeLeftMs: leftMs,
+    bakeLeftMs: Math.max(0, leftMs - (watchedMs - bakeMs)),
     routers: {
       ...stageSummary(counted, failed, { model, position }),
       ...onlyNamed(facts, background, decision.type === 'pass' ? decision.untried : []),
+      ...(onProbation.length > 0 && { onProbation: listOf(onProbation) }),
       ...(decision.type === 'offline' && { waiting: [{ until: null, offline: true, ...listOf(decision.routers) }] }),
     },
     ...(excused.length > 0 && { excused: [...excused] }),

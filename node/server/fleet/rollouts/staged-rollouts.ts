@@ -171,6 +171,7 @@ export class StagedRollouts {
         startedAt,
         stages,
         openStage,
+        awaitsProbation: (former.isGateRaised && given.awaitsProbation) || undefined,
         offline: [],
       },
       plan,
