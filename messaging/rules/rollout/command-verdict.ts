@@ -37,7 +37,17 @@ export interface Evidence {
 }
 
 /** The reasons for which an online router counts against a command. The failure is named after the first one that occurs. */
-export const faultCauses = ['rejected', 'lost', 'unverified', 'edited', 'no-rule', 'unhealthy', 'pending'] as const;
+export const faultCauses = [
+  'rejected',
+  'lost',
+  'unverified',
+  'edited',
+  'no-rule',
+  'unhealthy',
+  'clone',
+  'paused',
+  'pending',
+] as const;
 export type FaultCause = (typeof faultCauses)[number];
 
 export interface Fault {
@@ -119,7 +129,7 @@ export function judgeCommand(evidence: Evidence): CommandVerdict {
       ({ router, row: { cause } }) => cause && cause !== 'waiting' && !isFault(cause) && !faultyRouters.has(router),
     ),
     earlier: configs.filter(
-      ({ isOwn, row }) => !isOwn && isFault(row.cause) && !['pending', 'unhealthy'].includes(row.cause),
+      ({ isOwn, row }) => !isOwn && isFault(row.cause) && !['pending', 'unhealthy', 'paused'].includes(row.cause),
     ),
   };
 }

@@ -451,6 +451,8 @@ export const routerViewSchema = z.object({
   online: z.boolean(),
   /** True for an enabled router of the model that the controllers know nothing else about. It is listed only on request. */
   missing: z.boolean().optional(),
+  /** Present while a second process asks for this id, which is refused: the position of its model. */
+  clone: z.object({ position: positionSchema.nullable() }).optional(),
   /** Only on request: the configs of an online router that it is not known to run. Absent if there are none. */
   notCurrent: z.array(configVerdictSchema).optional(),
   version: z.string(),

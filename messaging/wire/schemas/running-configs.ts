@@ -29,6 +29,8 @@ export const configCauses = [
   'no-handler',
   'unproven',
   'waiting',
+  'clone',
+  'paused',
 ] as const;
 export type ConfigCause = (typeof configCauses)[number];
 
@@ -50,6 +52,7 @@ export const runningConfigSchema = z.object({
    * that failed before it too. `no-rule`: an agent has no rule for the type. `unhealthy`: the program has the data,
    * but its own health check fails. `no-handler`: another program reports nothing about the type. With these last two,
    * the state may be `current`. `unproven`: the report allows no conclusion. `waiting`: its window is closed.
+   * `clone`: a second process with the router's id lacks the data. `paused`: the data is that of a rollout which does not move.
    */
   cause: z.enum(configCauses).optional(),
   /** Only with `causes`: `running` while the routers may still take current data back, and `unknown` if they do not report that. */

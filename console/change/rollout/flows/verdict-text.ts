@@ -22,6 +22,8 @@ const codes = {
   edited: 'change-not-running',
   'no-rule': 'change-not-running',
   unhealthy: 'change-not-running',
+  clone: 'change-not-running',
+  paused: 'change-not-running',
   pending: 'timeout',
 } as const satisfies Record<FaultCause, string>;
 
@@ -84,6 +86,10 @@ function causeText(
       return `there is no rule for ${typesOf(faults)} on ${routers()} (${namesOf(faults)})`;
     case 'unhealthy':
       return `the health check for ${typesOf(faults)} fails on ${routers()} (${namesOf(faults)})`;
+    case 'clone':
+      return `a second process with the id of ${routers()} (${namesOf(faults)}) is refused, and lacks the change`;
+    case 'paused':
+      return `the data for ${typesOf(faults)} on ${routers()} (${namesOf(faults)}) is that of a paused rollout`;
     case 'pending':
       return `${routers(counts.pending)} did not confirm the change within ${exactDuration(timeoutMs)}`;
   }
@@ -109,6 +115,10 @@ function remedyOf(
       return `To keep an edit, copy it into the config. To write the files again, which keeps a copy of the edits: ${retry}`;
     case 'no-rule':
       return `Add a rule for ${typesOf(faults)} to the delivered rules. For a local one, add it to the agent's file, and install it on the router with \`quorate deploy router --agent FILE\`, or restart the agent. Or take the config off the router.`;
+    case 'clone':
+      return 'If one machine is a copy of the other, give it its own id, key and directory. A stopped process counts for another 90 s.';
+    case 'paused':
+      return `Continue that rollout with \`${followUp(context, 'rollout resume')}\`, or undo it with \`${followUp(context, 'rollout abort')}\`.`;
     case 'lost':
     case 'pending':
       return 'See `quorate routers --offline`, and the logs of those routers.';

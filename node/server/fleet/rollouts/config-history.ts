@@ -2,12 +2,14 @@
  * An index of the journal: which data each config had, which command wrote it, and which configs each router had. It is
  * built when somebody first asks, and holds hashes in place of the data.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isRevertId } from '../../../../messaging/wire/identifiers.js';
 import { configIdsOf, dataHashOf, nextOfConfig, typeOfConfig } from '../../../../messaging/wire/kinds/config.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { Content, PastChange } from '../../../../messaging/wire/schemas/changes.js';
 import type { ConfigChange } from '../../../../messaging/wire/schemas/running-configs.js';
+import type { StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../../member/callers/requests.js';
 import {
   type ChangeRow,
@@ -66,8 +68,8 @@ export class ConfigHistory {
   readonly #routers = new Map<string, Assignment[]>();
   readonly #commands = new Map<string, Pick<ChangeRow, 'index' | 'at' | 'by' | 'message' | 'undoes'>>();
   #meta: ModelMeta | undefined;
-  /** The ids of the unfinished rollouts. */
-  rollouts: readonly string[] = [];
+  /** The unfinished rollouts. */
+  rollouts: readonly StagedRollout[] = [];
 
   constructor(storage: { readonly model: ModelStore }, now: () => number) {
     this.#storage = storage;
@@ -141,7 +143,7 @@ export class ConfigHistory {
     }
     if (rows.length > 0) return false;
     this.#through = index;
-    this.rollouts = unfinishedRollouts(model).map(({ id }) => id);
+    this.rollouts = unfinishedRollouts(model);
     return true;
   }
 

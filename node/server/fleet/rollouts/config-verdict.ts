@@ -18,10 +18,14 @@ import { rulesType } from '../../../../messaging/wire/kinds/config.js';
 import { openingText } from '../../../../messaging/wire/kinds/window.js';
 import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import { type ConfigCause, isCurrent, type RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
+import { isMoving } from '../../../../messaging/wire/schemas/stages.js';
 import type { ConfigHistory, ConfigState, Data } from './config-history.js';
 
 export type History = Omit<ConfigHistory, 'visit' | 'withCommands'>;
-export type Reporting = Pick<RouterView, 'id' | 'online' | 'applied' | 'contents' | 'position' | 'lastContactMs'>;
+export type Reporting = Pick<
+  RouterView,
+  'id' | 'online' | 'applied' | 'contents' | 'position' | 'lastContactMs' | 'clone'
+>;
 
 /** The data of one type that the model gives a router. */
 interface Given {
@@ -51,7 +55,8 @@ export function verdictsOf(history: History, router: Reporting): readonly Verdic
     const isInBetween = isCurrent(reported) && mayRunOtherData(history, router, type, row, wanted.get(type));
     const program = programOf(applied, type);
     const reached = [program, ...(type === rulesType ? programsTestingRules(applied) : [])];
-    const finding = isInBetween ? inBetween : withWait(reported, program);
+    const own = isInBetween ? inBetween : withWait(reported, program);
+    const finding = isCurrent(own) && lacksOnClone(history, router, type, wanted.get(type)) ? onClone : own;
     const common = { type, given, ...finding, ...(isUnhealthy(applied, type) && { unhealthy: true }) };
     if (isCurrent(finding))
       return {
@@ -87,6 +92,19 @@ function withWait(finding: Finding, program: ProgramReport | undefined): Finding
     return finding;
   const reason = `waits for its window, until ${openingText(program.waiting.until)}`;
   return { ...finding, state: 'not-received', cause: 'waiting', reason };
+}
+
+const onClone: Finding = {
+  change: 'unknown',
+  state: 'not-received',
+  cause: 'clone',
+  reason: 'a second process with this id is refused, and lacks the data',
+};
+
+function lacksOnClone(history: History, router: Reporting, type: string, wanted: Given | undefined): boolean {
+  if (router.clone === undefined) return false;
+  const row = router.clone.position === null ? undefined : history.rowOf(router.clone.position);
+  return (row === undefined ? undefined : givenAt(history, router, row))?.get(type)?.data.hash !== wanted?.data.hash;
 }
 
 const inBetween: Finding = {
@@ -218,8 +236,12 @@ function verdictOn(
   if (runs !== wanted.data && runs.hash === undefined)
     return { ...proof, ...lacking, state: 'unknown', reason: 'the history no longer has its data' };
   if (runs.hash !== wanted.data.hash) return { ...proof, ...lacking };
-  const isStaged = history.rollouts.some((id) => wanted.data === wanted.config.staged || wanted.data.command === id);
-  return { ...proof, state: isStaged ? 'staged' : 'current' };
+  const own = history.rollouts.filter(({ id }) => wanted.data.command === id);
+  // A replacement keeps staged data that the replaced rollout has written.
+  const staging = own.length === 0 && wanted.data === wanted.config.staged ? history.rollouts : own;
+  if (staging.length === 0) return { ...proof, state: 'current' };
+  const isPaused = staging.every((each) => each.state === 'running' && !isMoving(each));
+  return { ...proof, state: 'staged', ...(isPaused && { cause: 'paused' }) };
 }
 
 /** The newest data with this hash that the model has given the router, up to the position that it has received. */

@@ -6,6 +6,11 @@ const twinKnownMs = 90_000;
 const twinKnownKeepalives = 16;
 const twinsMax = 16;
 
+export function isDuplicated({ online, twins, keepaliveMs = 0 }: Seen, nowMs: number): boolean {
+  const knownMs = Math.max(twinKnownMs, twinKnownKeepalives * keepaliveMs);
+  return online && twins?.values().some((atMs) => nowMs - atMs < knownMs) === true;
+}
+
 export class Duplicates {
   readonly #routers: ReadonlyMap<string, Seen>;
 
@@ -23,10 +28,14 @@ export class Duplicates {
   }
 
   /** Records the hello of a second process, which must not change anything else in the record. */
-  twinHeard({ router, incarnation }: Pick<HelloRequest, 'router' | 'incarnation'>, nowMs: number): void {
+  twinHeard(
+    { router, incarnation, position }: Pick<HelloRequest, 'router' | 'incarnation' | 'position'>,
+    nowMs: number,
+  ): void {
     const seen = this.#routers.get(router);
     if (seen === undefined) return;
     seen.twins ??= new Map();
+    seen.twinPosition = position;
     seen.twins.delete(incarnation);
     seen.twins.set(incarnation, nowMs);
     for (const oldest of [...seen.twins.keys()].slice(0, -twinsMax)) seen.twins.delete(oldest);
@@ -38,10 +47,8 @@ export class Duplicates {
 
   /** The online routers whose id a second process has asked for lately. A refused process does not say when it stops. */
   duplicated(nowMs: number): string[] {
-    const isHeard = ({ twins, keepaliveMs = 0 }: Seen): boolean =>
-      twins?.values().some((atMs) => nowMs - atMs < Math.max(twinKnownMs, twinKnownKeepalives * keepaliveMs)) === true;
     return Array.from(
-      this.#routers.values().filter((seen) => seen.online && isHeard(seen)),
+      this.#routers.values().filter((seen) => isDuplicated(seen, nowMs)),
       ({ id }) => id,
     );
   }

@@ -203,9 +203,9 @@ export class Presence {
     if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
       before.heard += 1;
       if (heartbeat.leaving === true || before.heard < heardToLive) return null;
-      this.#noteModel(seen, heartbeat);
       // The first process keeps the id. The second process is refused at its next hello.
-      this.duplicates.twinHeard({ router: seen.id, incarnation: seen.incarnation }, nowMs);
+      this.duplicates.twinHeard({ router: seen.id, incarnation: seen.incarnation, position: seen.position }, nowMs);
+      this.#noteModel(seen, heartbeat);
       Object.assign(seen, { incarnation: heartbeat.incarnation, before: null });
       return twinSentence;
     }

@@ -83,6 +83,8 @@ export interface Seen {
   before: { readonly incarnation: number; heard: number } | null;
   /** Later processes with this id, which are refused while the first is online: when each was last heard, by incarnation. */
   twins?: Map<number, number> | undefined;
+  /** The position of the model that the last of those processes has. */
+  twinPosition?: Position | null;
   readonly sessions: Sessions;
   readonly stall: StallWatch;
   readonly probe: Probe;

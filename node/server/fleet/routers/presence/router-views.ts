@@ -1,6 +1,7 @@
 import { wireFormOf } from '../../../../../messaging/rules/rollout/programs.js';
 import type { Position } from '../../../../../messaging/wire/position.js';
 import type { RouterView } from '../../../../../messaging/wire/schemas/router.js';
+import { isDuplicated } from './duplicates.js';
 import type { Liveness, PresenceState } from './liveness.js';
 import { isPlainOnly, newRecord, reportedModelOf, type Seen, type Standing } from './router-record.js';
 import type { EndedSession, Report } from './sessions.js';
@@ -80,6 +81,7 @@ export function viewOf(
     lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
     ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
     ...(stalled !== undefined && { stalled }),
+    ...(isDuplicated(seen, nowMs) && { clone: { position: seen.twinPosition ?? null } }),
     ...(seen.online &&
       seen.unhealthySinceMs !== undefined && { unhealthyForMs: Math.round(nowMs - seen.unhealthySinceMs) }),
     connectedTo: seen.controller,
