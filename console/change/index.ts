@@ -232,7 +232,7 @@ async function reportRollout(
   plan: WritePlan,
   ended: CompletedRollout,
 ): Promise<void> {
-  const judged = await judgeRollout(context, client, ended, { described: describedBy(write.intent) });
+  const judged = await judgeRollout(context, client, ended);
   const print = (json: object): void => printCompleted(context, judged, { ...json, lostServices: plan.lostServices });
   await write.reportRollout?.(print, plan, ended);
 }

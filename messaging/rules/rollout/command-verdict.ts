@@ -20,6 +20,10 @@ export interface RouterConfig {
   readonly isOwn: boolean;
 }
 
+/** One entry for each router of these rows. A config is the command's own if its row is `changed`. */
+export const routerConfigsOf = (rows: readonly RunningConfig[]): readonly RouterConfig[] =>
+  rows.flatMap((row) => row.routers.map((router) => ({ router, row, isOwn: row.changed === true })));
+
 interface Summary extends Pick<ReportSummary, 'counts' | 'lost' | 'pending' | 'unconfirmed'> {
   readonly rejections: readonly Pick<ReportSummary['rejections'][number], 'router' | 'reason' | 'unverified'>[];
 }

@@ -68,8 +68,12 @@ export function pauseText(rollout: StagedRollout): string {
   return `paused${by} ${rollout.stage > 0 && hasStagePassed(rollout) ? 'after' : 'in'} ${stageOf(rollout)}`;
 }
 
-function completionText({ excused }: StagedRollout): string {
-  return excused === undefined ? 'was completed' : `was completed with ${excusedText(excused)}`;
+/** `was completed, but 2 routers do not run the change` */
+export function completionText({ excused, verdict }: StagedRollout): string {
+  const done = excused === undefined ? 'was completed' : `was completed with ${excusedText(excused)}`;
+  return verdict?.outcome === 'failed'
+    ? `${done}, but the change does not run on ${plural(verdict.faulty, 'router')}`
+    : done;
 }
 
 function stageOf({ stage, stages }: StagedRollout): string {

@@ -6,6 +6,7 @@ import { blockHashSchema } from './contents.js';
 import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
 import { rolloutSchema, waitingRoutersSchema } from './rollout.js';
 import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
+import { runningConfigSchema } from './running-configs.js';
 
 export const stagesMax = 20;
 
@@ -137,6 +138,18 @@ const programFaultsSchema = z.object({
 });
 export type ProgramFaults = z.infer<typeof programFaultsSchema>;
 
+/** The leader's verdict on a rollout whose last stage has passed. */
+export const rolloutVerdictSchema = z.object({
+  /** `failed` if more online routers than the tolerance do not run the change. `unconfirmed` if no router has shown that it does. */
+  outcome: z.enum(['confirmed', 'unconfirmed', 'failed']),
+  /** The number of online routers that do not run the change. */
+  faulty: z.int(),
+  routers: rolloutSchema,
+  /** Up to 20 rows of the routers' configs, with `cause` and `changed`. A row without a cause names only one of its routers. */
+  configs: z.array(runningConfigSchema),
+});
+export type RolloutVerdict = z.infer<typeof rolloutVerdictSchema>;
+
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
@@ -231,6 +244,8 @@ export const stagedRolloutSchema = z.object({
   now: z.boolean().optional(),
   /** The title of a rollout whose stage must pass before the next one of this rollout begins, because of `spread`. */
   heldBy: z.string().optional(),
+  /** Present if the rollout was completed because its last stage had passed. */
+  verdict: rolloutVerdictSchema.optional(),
   /** Why the rollout was undone. */
   reason: z.string().optional(),
   /** The first changes that the undo could not revert, each with the cause. */

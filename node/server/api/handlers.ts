@@ -39,7 +39,7 @@ export function createHandlers(
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(context.storage.model, () => context.clock.monotonicMs());
   const history = new ConfigHistory(context.storage, () => context.clock.monotonicMs());
-  const rollouts = rolloutVerbs(context, serving, writer, counter, deps);
+  const rollouts = rolloutVerbs(context, serving, writer, { counter, history }, deps);
   const handlers: ApiHandlers = {
     ...diagnosisVerbs(context, serving, repeats, deps),
     ...readVerbs(context, serving, writer, history),

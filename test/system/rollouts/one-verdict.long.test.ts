@@ -3,7 +3,7 @@
 import test from 'ava';
 import { eventually } from '../../../messaging/testing/wait.js';
 import { fileOf } from './policy-fleet.js';
-import { apply, config, site, startSites } from './sites.js';
+import { apply, config, harmful, site, startSites } from './sites.js';
 
 const shops = ['shop-1', 'shop-2'];
 const files = (port: number) => apply(config('web', port), ...shops.map((id) => site(id, 'configs: [web]')));
@@ -20,6 +20,16 @@ test('a site that runs the data of a paused rollout does not pass as running its
   t.like(await plain(own('shop-2')), { code: 0 });
   await plain('rollout abort');
   t.like(await plain(own('shop-1')), { code: 0 });
+});
+
+test('a completed rollout keeps its verdict, whatever its routers do later', async (t) => {
+  const { atOnce, plain, start, rollout } = await startSites(t);
+  await atOnce(files(80));
+  for (const id of shops) await start(id, { survivesMs: 3_000 });
+  t.like(await plain(`${files(harmful)} --bake 50ms --stages 100%`), { code: 0 });
+  t.like(await rollout(), { verdict: { outcome: 'confirmed', faulty: 0 } });
+  await eventually(async () => (await plain(files(harmful))).code === 1, { what: 'the programs to die' });
+  t.like(await plain('rollout status --watch'), { code: 0 });
 });
 
 test('a clone that lacks the change fails the command and the comparison, but no stage', async (t) => {

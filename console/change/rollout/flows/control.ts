@@ -217,6 +217,11 @@ function rolloutLines(context: CommandContext, view: RolloutView): readonly stri
     return [
       `${head}: completed by ${rollout.endedBy}`,
       ...(rollout.excused ? [`  ${clean(excusedText(rollout.excused))}`] : []),
+      ...(rollout.verdict?.outcome === 'failed'
+        ? [
+            `  At that time, ${plural(rollout.verdict.faulty, 'router')} did not run it: see \`quorate routers configs\``,
+          ]
+        : []),
     ];
   if (!isUnfinished(rollout))
     return [

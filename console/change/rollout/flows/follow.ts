@@ -1,6 +1,7 @@
 /** Follows a staged rollout from the command line, and prints its progress and its outcome. */
 
 import type { ApiClient } from '../../../../messaging/clients/api/client.js';
+import { judgeCommand, routerConfigsOf } from '../../../../messaging/rules/rollout/command-verdict.js';
 import { pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { probationWarning } from '../../../../messaging/rules/rollout/probation.js';
 import { excusedText } from '../../../../messaging/rules/rollout/report-verdict.js';
@@ -38,7 +39,7 @@ import type { UnfinishedRollout } from '../drive/unfinished.js';
 import { withRetryFlag } from '../plan/refusal-text.js';
 import { movingRemedy, pausedIfInterrupted } from './interrupt.js';
 import { rolloutCommand } from './rollout-command.js';
-import { type Awaited, undoAdvice, waitForRouters } from './wait.js';
+import { reportOutcome, undoAdvice, waitForRouters } from './wait.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -195,29 +196,47 @@ export async function followUndo(
 }
 
 /**
- * Waits for the routers after a completed rollout, as after any other write. This is needed because the stages leave out some
- * routers, and excuse faults that the change did not cause.
+ * Reports the leader's verdict on a completed rollout. One that has none, as after a promotion, is awaited like any other write.
  * @throws QuorateError see {@link waitForRouters}
  */
 export async function judgeRollout(
   context: Context,
   client: ApiClient,
   ended: CompletedRollout,
-  { described }: Pick<Awaited, 'described'> = {},
 ): Promise<JudgedRollout> {
   const { rollout } = ended;
-  const { state, position, tolerate, drive } = rollout;
-  if (state !== 'completed' || position === null) return { ...ended, isConfirmed: false };
-  const excused = rollout.excused?.map(({ router }) => router) ?? [];
-  const settings = { wait: true, undoOnReject: false, tolerate, ...(drive && { waitTimeoutMs: drive.timeoutMs }) };
-  const awaited = { position, described, excused, hasPassedStages: true };
-  const found = await waitForRouters(context, client, settings, awaited).catch((error: unknown) => {
+  if (rollout.state !== 'completed' || rollout.position === null) return { ...ended, isConfirmed: false };
+  const isConfirmed = await confirm(context, client, rollout).catch((error: unknown) => {
     if (context.signal.aborted) throw error;
     const { message, details, ...rest } = toQuorateError(error).toWire();
     const whole = `the rollout is complete, but ${message}`;
     throw QuorateError.fromWire({ ...rest, message: whole, details: { ...details, rollout } });
   });
-  return { ...ended, isConfirmed: found?.isConfirmed === true };
+  return { ...ended, isConfirmed };
+}
+
+async function confirm(context: Context, client: ApiClient, rollout: StagedRollout): Promise<boolean> {
+  const { position, tolerate, verdict, drive } = rollout;
+  const excused = rollout.excused?.map(({ router }) => router) ?? [];
+  const waitTimeoutMs = drive?.timeoutMs ?? stageTimeoutDefaultMs;
+  if (verdict === undefined) {
+    const settings = { wait: true, undoOnReject: false, tolerate, waitTimeoutMs };
+    return (
+      (await waitForRouters(context, client, settings, { position, excused, hasPassedStages: true }))?.isConfirmed ===
+      true
+    );
+  }
+  const { routers: summary, outcome, faulty } = verdict;
+  const configs = routerConfigsOf(verdict.configs);
+  const found = {
+    summary,
+    configs,
+    verdict: { ...judgeCommand({ summary, configs, tolerate, excused }), outcome, faulty },
+  };
+  if (outcome === 'failed' && !context.out.json) context.out.print(`  ${clean(outcomeText(summary))}`);
+  const failure = reportOutcome(context, found, { position, excused, foreign: [], unadopted: [] }, waitTimeoutMs);
+  if (failure !== null) throw failure;
+  return outcome === 'confirmed';
 }
 
 /** Prints the outcome of a rollout that is complete, paused or detached. `more` is added to the JSON. */

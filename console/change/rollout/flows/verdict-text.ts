@@ -61,10 +61,11 @@ export function failureOf(
 function causeText(
   cause: FaultCause,
   faults: readonly Fault[],
-  { summary: { counts, rejections } }: WriteOutcome,
+  { summary: { counts, rejections }, verdict }: WriteOutcome,
   { timeoutMs, isEarlier }: Circumstances,
 ): string {
-  const count = routersOf(faults).length;
+  // Not all faults may be listed.
+  const count = faults.length === verdict.faults.length ? verdict.faulty : routersOf(faults).length;
   const routers = (counted = 0): string => plural(Math.max(count, counted), 'router');
   // The summary, which is printed before the error, has the reasons of the other faults.
   const found = faults.flatMap(({ router, type, reason }) => (type ? { router, reason: reason ?? type } : []));

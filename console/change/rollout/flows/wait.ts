@@ -137,25 +137,34 @@ export async function waitForRouters(
         undoAdvice(context, position),
         following,
       ));
+  const exemptions = { position, excused, foreign: selection.foreign, unadopted: [...selection.unadopted] };
+  const failure = reportOutcome(context, outcome, exemptions, timeoutMs);
   const { verdict, summary: routers } = outcome;
-  for (const warning of warningsOf(outcome, {
-    position,
-    excused,
-    foreign: selection.foreign,
-    unadopted: [...selection.unadopted],
-  }))
-    context.out.warn(clean(warning));
-  if (verdict.outcome !== 'failed') return { routers, isConfirmed: verdict.outcome === 'confirmed' };
-  const { code, message, remedies } = failureOf(context, outcome, { timeoutMs, isEarlier: position === null });
-  const details = { position, routers, faults: verdict.faults.slice(0, faultsListedMax), undone: null };
+  if (failure === null) return { routers, isConfirmed: verdict.outcome === 'confirmed' };
   const isHarmful = verdict.faults.some(({ cause }) => cause === 'rejected' || cause === 'lost');
-  if (position !== null && given.undoOnReject && isHarmful)
-    return undoAndFail(context, client, given, { message, details: { ...details, position }, timeoutMs });
+  if (position === null || !given.undoOnReject || !isHarmful) throw failure;
+  const { message, details } = failure;
+  return undoAndFail(context, client, given, { message, details: { ...details, position, routers }, timeoutMs });
+}
+
+/** Prints the warnings of a verdict. Returns its error if the routers do not run the change. */
+export function reportOutcome(
+  context: Context,
+  outcome: WriteOutcome,
+  exemptions: Parameters<typeof warningsOf>[1],
+  timeoutMs: number,
+): QuorateError | null {
+  const { position } = exemptions;
+  const { verdict, summary: routers } = outcome;
+  for (const warning of warningsOf(outcome, exemptions)) context.out.warn(clean(warning));
+  if (verdict.outcome !== 'failed') return null;
+  const { code, message, remedies } = failureOf(context, outcome, { timeoutMs, isEarlier: position === null });
   const state =
     position === null
       ? 'Nothing was written, and the earlier change stays in the model.'
       : `The change stays in the model. ${undoAdvice(context, position)}`;
-  throw new QuorateError(code, clean(message), { remedy: [...remedies, state].join('\n'), details });
+  const details = { position, routers, faults: verdict.faults.slice(0, faultsListedMax), undone: null };
+  return new QuorateError(code, clean(message), { remedy: [...remedies, state].join('\n'), details });
 }
 
 interface Failure {

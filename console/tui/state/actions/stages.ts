@@ -1,6 +1,6 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 
-import { pauseText } from '../../../../messaging/rules/rollout/events.js';
+import { completionText, pauseText } from '../../../../messaging/rules/rollout/events.js';
 import { promotionRefusal } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { builtInStages, defaultBakeMs, parseStages } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import type { QuorateError } from '../../../../messaging/wire/errors.js';
@@ -205,6 +205,7 @@ function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>, keptI
   if (!outcome.ok) return refused(state, null, outcome);
   const rollout = outcome.value;
   const what = `The rollout of ${rollout.title}`;
+  if (rollout.verdict?.outcome === 'failed') return flash(state, 'warn', `${what} ${completionText(rollout)}.`);
   if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
   if (rollout.state === 'running')
     return flash(

@@ -78,7 +78,7 @@ export function rolloutVerbs(
   context: Context,
   { replica, routerService }: Serving,
   { policy, changeGuard, references, schemas, deployGuard, currentGuard, messageOf, write }: Writer,
-  counter: ReportCounter,
+  { counter, history }: Pick<LeaderContext, 'counter' | 'history'>,
   { stagedRollouts, barrier }: { readonly stagedRollouts: StagedRollouts; readonly barrier: BaselineBarrier },
 ) {
   const leading = (
@@ -87,6 +87,8 @@ export function rolloutVerbs(
     replica: replica(),
     reports: routerService().reports,
     counter,
+    history,
+    viewsOf: (ids) => routerService().viewsOf(ids),
     schemas,
     write: async (command) => write(request.isDeployKey ? deployGuard.command(command) : command, true),
     by: request.from,

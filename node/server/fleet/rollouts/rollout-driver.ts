@@ -16,6 +16,7 @@ import { revertIdOf } from '../../../../messaging/wire/identifiers.js';
 import { entityKey } from '../../../../messaging/wire/model/entity-key.js';
 import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
+import type { RolloutVerdict } from '../../../../messaging/wire/schemas/stages.js';
 import {
   type FailedChange,
   isMoving,
@@ -31,6 +32,7 @@ import type { Clock } from '../../../member/clock.js';
 import { isGateRaised } from '../../../model/gates.js';
 import { failedChanges, type ModelStore, policyOf, writerOf } from '../../../model/index.js';
 import { pauseStartOf, type Watched, watchedAfterPause, watchedAtStart } from './cut-off.js';
+import type { VerdictSources } from './final-verdict.js';
 import type { Neighbours } from './neighbours.js';
 import { type JudgedStage, judgedAgainInMs, nextStep, type RolloutStep } from './next-step.js';
 import { earlyWith, newcomersIn, participantsOf, type Stage } from './participants.js';
@@ -45,7 +47,7 @@ import { watchGapMaxMs } from './stage-watch.js';
 import { type StageWriteDeps, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
-export interface LeaderContext extends Omit<StageWriteDeps, 'model'>, JudgeContext {
+export interface LeaderContext extends Omit<StageWriteDeps, 'model'>, JudgeContext, VerdictSources {
   /** The operator who made the request. */
   readonly by: string;
   readonly policy: PolicyGuard;
@@ -338,6 +340,12 @@ export class RolloutDriver {
       const judged = await this.#judged(leading, rollout, true);
       const step = nextStep(rollout, judged, mayProceed(rollout));
       if (step.type === 'wait') return judged;
+      if (step.type === 'complete' && this.isGateRaised) {
+        const verdict = await this.#judge.verdictOn(leading, rollout);
+        if (verdict === undefined) return judged;
+        await this.#complete(leading, rollout, verdict);
+        continue;
+      }
       const undoIfRefused = async (error: unknown): Promise<boolean> => {
         const now = this.#store.named(this.id);
         if (!isRefusedWrite(error) || now.state !== 'running' || now.written === now.stage) throw error;
@@ -420,10 +428,11 @@ export class RolloutDriver {
     }
   }
 
-  async #complete(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
+  async #complete(leading: LeaderContext, rollout: StagedRollout, verdict?: RolloutVerdict): Promise<StagedRollout> {
     const written = await this.#writeThrough(leading, rollout, rollout.stages.length);
     return this.#finish(leading, written, () => ({
       state: 'completed',
+      verdict,
       endedBy: leading.by,
       halted: undefined,
       failures: failuresAfter(this.#withFailures(written)),

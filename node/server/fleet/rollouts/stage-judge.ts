@@ -20,6 +20,7 @@ import {
   rolloutListedMax,
   type UnhealthyRouters,
 } from '../../../../messaging/wire/schemas/rollout.js';
+import type { RolloutVerdict } from '../../../../messaging/wire/schemas/stages.js';
 import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
 import { requireMeta } from '../../../member/callers/requests.js';
 import type { Clock } from '../../../member/clock.js';
@@ -29,6 +30,8 @@ import { lastChangeOf } from '../../../model/transition.js';
 import type { Progress, RouterReports } from '../routers/index.js';
 import { backgroundIn } from './background.js';
 import { isCutOff } from './cut-off.js';
+import type { VerdictSources } from './final-verdict.js';
+import { finalVerdict } from './final-verdict.js';
 import { type Neighbour, withoutForeignHarm } from './foreign-harm.js';
 import type { JudgedStage } from './next-step.js';
 import { getsRules, originalsIn, type Participants, participantsOf, type Stage } from './participants.js';
@@ -129,6 +132,14 @@ export class StageJudge {
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
     const mustWait = judged.canaries && rollout.reservation && policy.hasJustChanged(participants.withdrawn);
     return mustWait ? { ...judged, canaries: undefined } : judged;
+  }
+
+  /** Undefined while a router that the stages have not awaited still has time to report. */
+  async verdictOn(sources: VerdictSources, rollout: StagedRollout): Promise<RolloutVerdict | undefined> {
+    const newest = lastChangeOf(requireMeta(this.#storage.model));
+    const { verdict, isOpen } = await finalVerdict(sources, rollout, this.#participants?.value.routers ?? [], newest);
+    const waitedMs = this.#clock.monotonicMs() - (this.#watch?.startedAtMs ?? -Infinity);
+    return isOpen && waitedMs < (rollout.drive?.timeoutMs ?? 0) ? undefined : verdict;
   }
 
   /** Null until the returning routers have had the stable data for the bake time. Then lists those that fail with it. */
