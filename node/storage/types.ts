@@ -9,6 +9,7 @@
 import type { AffectedRouters } from '../../messaging/rules/rollout-policy/allowance.js';
 import type { QuorateError } from '../../messaging/wire/errors.js';
 import type { IndexType, Timeline } from '../../messaging/wire/position.js';
+import type { Entity } from '../../messaging/wire/schemas/model.js';
 import type { Operation } from '../../messaging/wire/schemas/operations.js';
 import type { Member } from '../../messaging/wire/schemas/status.js';
 import type { ModelMeta, ModelStore } from '../model/store.js';
@@ -273,6 +274,8 @@ export interface RestoreComparison {
   /** Sorted by kind. Kinds without a difference are omitted. */
   readonly differences: readonly KindDifference[];
   readonly routers: AffectedRouters;
+  /** Those of the changed routers that have a window in the file. */
+  readonly windowed?: readonly Pick<Entity, 'id' | 'spec'>[];
   /** The routers whose configs in the file have references. Absent if there are none. */
   readonly fetchers?: readonly string[];
   /** Absent if no text of several lines changes. */

@@ -124,7 +124,8 @@ export interface RestoreFacts {
         /** Identifies the state of the model that was compared. Every write of an entity changes it. */
         readonly comparedAt: string;
         /** The online routers that would run something else. */
-        readonly routers?: AffectedRouters;
+        /** `waiting` are those of the changed routers whose windows are closed. */
+        readonly routers?: AffectedRouters & { readonly waiting?: readonly string[] };
         /** Present if the file has stored files: whether the gate is raised, and the routers that could not fetch theirs. */
         readonly contents?: { readonly plainOnly: readonly string[] };
       };

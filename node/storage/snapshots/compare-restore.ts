@@ -9,7 +9,7 @@ import { differingFiles } from '../../../messaging/contents/expand.js';
 import { verifiedBlocks } from '../../../messaging/contents/read.js';
 import { hasReferences } from '../../../messaging/contents/references.js';
 import { isTextChange, lineDiff, splitAtTexts } from '../../../messaging/rules/model/line-diff.js';
-import { affectedRouters } from '../../../messaging/rules/rollout-policy/allowance.js';
+import { affectedRouters, routersById } from '../../../messaging/rules/rollout-policy/allowance.js';
 import { visibleLine } from '../../../messaging/util/escapes.js';
 import { withMasks } from '../../../messaging/util/masks.js';
 import { tryOr } from '../../../messaging/util/try-or.js';
@@ -102,10 +102,22 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
       }));
       const read = (schema: string) =>
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
-      const routers = affectedRouters({ before: read('main'), after: read('file').map(withoutStagedData) });
+      const after = read('file').map(withoutStagedData);
+      const routers = affectedRouters({ before: read('main'), after });
+      const restored = routersById(after);
+      const windowed = routers.changed.flatMap((id) => {
+        const window = restored.get(id)?.spec['window'];
+        return window == null ? [] : { id, spec: { window } };
+      });
       const diffs = textDiffs(database, differences.find(({ kind }) => kind === 'config')?.names.changed ?? []);
       const fetchers = routersWithReferences(database);
-      return { differences, routers, ...(diffs.length > 0 && { diffs }), ...(fetchers.length > 0 && { fetchers }) };
+      return {
+        differences,
+        routers,
+        ...(windowed.length > 0 && { windowed }),
+        ...(diffs.length > 0 && { diffs }),
+        ...(fetchers.length > 0 && { fetchers }),
+      };
     });
   });
 }

@@ -141,7 +141,12 @@ export const routersAffected: Check = {
   answer: withFile(({ routers }) => {
     const part = (ids: readonly string[] = [], effect = '') =>
       ids.length === 0 ? [] : `${plural(ids.length, 'online router')} would ${effect} (${namesText(ids, ids.length)})`;
-    const parts = [part(routers?.stopped, 'stop serving'), part(routers?.changed, 'get other configs at once')].flat();
+    const waiting = new Set(routers?.waiting);
+    const parts = [
+      part(routers?.stopped, 'stop serving'),
+      part([...new Set(routers?.changed).difference(waiting)], 'get other configs at once'),
+      part([...waiting], 'keep the present configs until the window opens, or until `quorate routers retry ID`'),
+    ].flat();
     return parts.length === 0
       ? ok('no online router would stop serving, or have a config replaced')
       : warn(parts.join('; '));

@@ -6,7 +6,7 @@ import { plural } from '../../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { rejectionRevertIdOf } from '../../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
-import type { Applied, ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
+import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
 import { probationText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type CommandContext, followUp } from '../../../terminal/context.js';
@@ -256,7 +256,7 @@ async function follow(
     if (summary.onProbation && !isAnnounced) {
       isAnnounced = true;
       line.end();
-      out.note(`Applied; ${probationText(summary.onProbation)}. --no-wait returns at once.`);
+      out.note(`The change is applied; ${probationText(summary.onProbation)}. --no-wait skips that.`);
     }
     line.showText(`Waiting for routers: ${outcomeText(summary)}`);
   };

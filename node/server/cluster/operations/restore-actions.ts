@@ -2,6 +2,7 @@
 
 import { decode, encode } from '@msgpack/msgpack';
 import { toQuorateError, validate } from '../../../../messaging/wire/errors.js';
+import { nextChances, windowsOf } from '../../../../messaging/wire/kinds/window.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import { propose, refusalOf, requireMeta } from '../../../member/callers/requests.js';
 import { createTimeline } from '../../../member/start/timeline.js';
@@ -36,9 +37,12 @@ export function createRestoreActions(sources: WorkflowSources) {
     if (manifest === undefined) return { type: 'missing', reason: `${nodeId} does not have the file` };
     const { clusterName, createdAt, countByKind } = manifest;
     const { position, clusterId } = manifest.meta;
-    const { fetchers = [], routers: all, ...compared } = await restoreFiles.differences(sha256);
+    const { fetchers = [], windowed = [], routers: all, ...compared } = await restoreFiles.differences(sha256);
     const online = (ids: readonly string[]) => ids.filter((id) => sources.routers()?.reports.presence.mayBeOnline(id));
-    const routers = { changed: online(all.changed), stopped: online(all.stopped) };
+    const now = Date.now();
+    const nextChance = nextChances(now);
+    const waiting = online(windowed.flatMap((each) => (nextChance(windowsOf(each)) > now ? each.id : [])));
+    const routers = { changed: online(all.changed), stopped: online(all.stopped), waiting };
     const contents = manifest.blocksSha256 && {
       plainOnly: fetchers.filter((id) => sources.routers()?.reports.presence.isPlainOnly(id)),
     };

@@ -118,8 +118,9 @@ export class CommandChanges {
     return typesOf(changed).some((type) => ignoresType(applied, type));
   }
 
-  /** Whether the command has changed the router's config of one of these types. */
+  /** Whether the command has changed the router's config of one of these types. A restore has no rows, and may have changed any. */
   hasChangedTypes(router: string, types: readonly string[]): boolean {
+    if (this.#first === undefined) return true;
     const held = configIdsOf(this.#model.get('router', router) ?? { spec: {} });
     const changed = held.filter((id) => this.#written.get(entityKey({ kind: 'config', id }))?.changesSpec);
     return [...changed, ...(this.#movedConfigs.get(router) ?? [])].some((id) =>

@@ -298,7 +298,7 @@ test('every further process with the id of a router is refused, and reported whi
     [false, true, true],
   );
   t.deepEqual([presence.duplicates.duplicated(1_000), presence.duplicates.duplicated(100_000)], [['r1'], []]);
-  presence.duplicates.twinHeard({ router: 'r1', incarnation: 3 }, 90_000);
+  presence.duplicates.twinHeard({ router: 'r1', incarnation: 3, position: null }, 90_000);
   t.deepEqual(presence.duplicates.duplicated(100_000), ['r1']);
 });
 
