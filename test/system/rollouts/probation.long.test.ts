@@ -11,10 +11,11 @@ for (const policy of ['clear', 'set --stages 1,100% --bake 100ms'])
   test(`after \`policy ${policy}\`, a change for one router is watched until its probation has ended`, async (t) => {
     const { atOnce, plain, start, viewOf } = await startSites(t);
     await atOnce(files(80));
-    await start('shop-1', { probationMs: 6_000, survivesMs: 3_000 });
+    await start('shop-1', { probationMs: 12_000, survivesMs: 3_000 });
     await atOnce(`rollout policy ${policy}`);
 
-    t.like(await plain(`${files(81)} --wait-timeout 2s`), { code: 0 });
+    const harmless = await plain(`${files(81)} --wait-timeout 8s`);
+    t.is(harmless.code, 0, harmless.stderr);
     t.deepEqual((await viewOf('shop-1'))?.applied?.onProbation, []);
     const { code, stdout } = await plain(files(harmful));
     t.is(code, 1);
@@ -36,7 +37,8 @@ test('a router that dies during its probation fails the command', async (t) => {
     what: 'the report',
   });
   await stop();
-  t.regex((await running).stderr, /went offline or restarted/);
+  const { stdout, stderr } = await running;
+  t.regex(stderr, /went offline or restarted/, stdout + stderr);
 });
 
 test('with the default bake time, a stage lasts until the probation of its canary has ended', async (t) => {

@@ -5,13 +5,13 @@ import {
   judgeCommand,
   type RouterConfig,
 } from '../../../../messaging/rules/rollout/command-verdict.js';
-import { probationWaitMaxMs, watchedForMs } from '../../../../messaging/rules/rollout/probation.js';
+import { probationWaitMaxMs } from '../../../../messaging/rules/rollout/probation.js';
 import { isSettled } from '../../../../messaging/rules/rollout/report-verdict.js';
 import type { Position } from '../../../../messaging/wire/position.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
-import { rolloutListedMax } from '../../../../messaging/wire/schemas/rollout.js';
 import type { Baseline } from './baseline.js';
 import { pollReports, type ReportPolling } from './poll-reports.js';
+import { ProbationWatch } from './probation-watch.js';
 
 export interface FollowOptions extends ReportPolling, Pick<Evidence, 'tolerate' | 'excused'> {
   /** Position of the command's last write. If null, the whole model is awaited, and every rejection counts. */
@@ -48,9 +48,6 @@ const afterFailureMs = 2_000;
  */
 const unrecordedMaxMs = 2_000;
 
-const isOnProbation = ({ isOwn, row }: RouterConfig): boolean =>
-  isOwn && row.cause === undefined && row.probation !== undefined;
-
 /**
  * Polls until the verdict is certain or the timeout expires. A rejection that is still present at the timeout counts as a
  * failure.
@@ -65,12 +62,7 @@ export function followWrite(client: ApiClient, options: FollowOptions): Promise<
   let position = options.position ?? undefined;
   let rejectingSinceMs = new Map<string, number>();
   let failedAtMs: number | undefined;
-  let confirmedAtMs: number | undefined;
-  /** If the command has written nothing, an assumed probation has begun with the change that the router runs. */
-  const isWatched = ({ row: { probation, change } }: RouterConfig, sinceMs: number): boolean => {
-    const isOld = options.position === null && probation === 'unknown';
-    return (isOld ? Date.now() - (typeof change === 'object' ? change.at : 0) : sinceMs) < watchedForMs(probation);
-  };
+  const probation = new ProbationWatch(options.position !== null);
   const judge = (summary: ReportSummary, nowMs: number, configs?: readonly RouterConfig[]): CommandVerdict => {
     const { rejections } = summary;
     rejectingSinceMs = new Map(rejections.map(({ router }) => [router, rejectingSinceMs.get(router) ?? nowMs]));
@@ -83,12 +75,13 @@ export function followWrite(client: ApiClient, options: FollowOptions): Promise<
       prompt: elapsedMs >= promptAfterMs,
       knownOnly: elapsedMs >= unrecordedMaxMs,
       // During its probation, a router may die of a change that it has confirmed.
-      lost: lost && confirmedAtMs !== undefined ? ('any' as const) : lost,
+      lost: lost && probation.hasBegun ? ('any' as const) : lost,
     };
-    const limitMs = timeoutMs + (confirmedAtMs === undefined ? 0 : probationWaitMaxMs);
+    const limitMs = timeoutMs + (probation.hasBegun ? probationWaitMaxMs : 0);
     const routers = options.routers && [...(await options.routers())];
     let summary = await client.request('routers.rollout', { ...params, ...timed, routers, position }, { signal });
     position = summary.position;
+    summary = probation.withLost(summary);
     const dueInMs = (): number => Math.min(limitMs, (failedAtMs ?? Infinity) + afterFailureMs) - elapsedMs;
     let verdict = judge(summary, elapsed());
     // The rest of the evidence is expensive, so it is read only for an answer that may be the last one.
@@ -97,15 +90,10 @@ export function followWrite(client: ApiClient, options: FollowOptions): Promise<
       const configs = (await options.readConfigs?.()) ?? [];
       verdict = judge(summary, elapsed(), configs);
       if (!verdict.isOpen || dueInMs() <= 0) {
-        const probing = options.awaitsProbation && verdict.outcome !== 'failed' ? configs.filter(isOnProbation) : [];
-        const sinceMs = elapsedMs - (confirmedAtMs ?? elapsedMs);
-        const watched = probing.filter((each) => isWatched(each, sinceMs));
-        const named = watched.length > 0 ? watched : probing.filter(({ row }) => row.probation === 'running');
-        const ids = [...new Set(named.map(({ router }) => router))];
-        if (ids.length > 0)
-          summary = { ...summary, onProbation: { count: ids.length, routers: ids.slice(0, rolloutListedMax) } };
-        if (watched.length === 0) return { result: { verdict, summary, configs } };
-        confirmedAtMs ??= elapsedMs;
+        const isWatched = options.awaitsProbation && verdict.outcome !== 'failed';
+        const { isOver, ...named } = isWatched ? probation.look(configs, elapsedMs) : { isOver: true };
+        summary = { ...summary, ...named };
+        if (isOver) return { result: { verdict, summary, configs } };
         options.onProgress?.(summary);
         return { dueInMs: Infinity };
       }
