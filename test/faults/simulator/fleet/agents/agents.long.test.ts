@@ -3,6 +3,7 @@ import test from 'ava';
 import { runsAll } from '../../../../support/sample.js';
 import { testSeed } from '../../../../support/seed.js';
 import { runSchedules } from '../../runner.js';
+import { commandKinds } from './command-trial.js';
 
 const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1, profile: 'agents', failuresMax: 1 });
 
@@ -24,3 +25,16 @@ test.serial('two teams roll out side by side, and no healthy program reloads out
   const [failure] = (await run(testSeed() * 1_000 + 500, 2)).failures;
   t.is(failure, undefined, `npm run faults simulate -- --profile agents --seed ${failure?.seed} --trace`);
 });
+
+test.serial(
+  'drawn commands give untried data to one shop, and exit with 0 only if all shops run the files',
+  async (t) => {
+    t.timeout(1_800_000);
+    const { failures, coverage } = await run(testSeed() * 1_000 + 250, 2);
+    t.is(failures[0], undefined, `npm run faults simulate -- --profile agents --seed ${failures[0]?.seed} --trace`);
+    t.deepEqual(
+      commandKinds.filter((kind) => !coverage[`agents: ${kind}`]),
+      [],
+    );
+  },
+);

@@ -6,12 +6,16 @@
 import type { Outcome } from '../../simulation.js';
 import { Fleet } from '../fleet.js';
 import { simulateSite } from '../site.js';
+import { CommandTrial, randomCommands } from './command-trial.js';
 import { type AgentPlan, randomPlan } from './plan.js';
 import { AgentTrial } from './trial.js';
 import { randomWindowPlan, WindowTrial } from './window-trial.js';
 
 /** The second half of each thousand seeds plays two teams and windows. */
 const hasWindows = (seed: number): boolean => seed % 1_000 >= 500;
+
+/** The quarter before it plays drawn commands with the default settings. */
+const hasCommands = (seed: number): boolean => seed % 1_000 >= 250 && !hasWindows(seed);
 
 const scheduleOf = (fleet: Fleet, trial: { play(): Promise<void> }) => ({
   play() {
@@ -32,6 +36,12 @@ export async function simulateAgents(
   const coverage: Outcome['coverage'] = {};
   let operations = 0;
   const outcome = await simulateSite(seed, onTrace, (site, random) => {
+    if (script === undefined && hasCommands(seed)) {
+      const [fleet, steps] = [new Fleet(site), randomCommands(random)];
+      operations = steps.length;
+      for (const { kind } of steps) coverage[`agents: ${kind}`] = (coverage[`agents: ${kind}`] ?? 0) + 1;
+      return scheduleOf(fleet, new CommandTrial(fleet, steps));
+    }
     if (script === undefined && hasWindows(seed)) {
       const [fleet, plan] = [new Fleet(site), randomWindowPlan(random)];
       site.trace?.(`plan: ${JSON.stringify(plan)}`);

@@ -1,8 +1,11 @@
 /** A pipeline that runs the real command line on the files of a fleet. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from '../../../../../console/cli/index.js';
+import { BusConnection } from '../bus.js';
 import { clusterName, type Site } from '../site.js';
+import { SimulatedProcess } from '../virtual-time.js';
 import { exporterType, type Part, types } from './program.js';
 // The commands load these modules on demand, which would take real time in the middle of a schedule.
 import '../../../../../console/cli/commands/index.js';
@@ -23,7 +26,24 @@ export interface Ending {
   readonly output: string;
 }
 
-export async function quorate({ bus, directory, trace, violate }: Site, ...words: readonly string[]): Promise<Ending> {
+export const quorate = (site: Site, ...words: readonly string[]): Promise<Ending> => run(site, words);
+
+/** Runs a command, and cuts it off for good after this time, as SIGKILL does. */
+export async function killedAfter(site: Site, afterMs: number, ...words: readonly string[]): Promise<void> {
+  const process = new SimulatedProcess((error) => site.violate('command crashes', String(error)));
+  const connections: BusConnection[] = [];
+  const running = site.time.within(process, () => run(site, words, process, connections));
+  await Promise.race([running, site.time.sleep(afterMs)]);
+  process.isAlive = false;
+  for (const connection of connections) void connection.close();
+}
+
+async function run(
+  { bus, directory, trace, violate }: Site,
+  words: readonly string[],
+  owner?: SimulatedProcess,
+  connections: BusConnection[] = [],
+): Promise<Ending> {
   let output = '';
   const write = (text: string): void => {
     output += text;
@@ -35,7 +55,11 @@ export async function quorate({ bus, directory, trace, violate }: Site, ...words
     stdout: { write },
     stderr: { write },
     env: { HOME: directory, XDG_CONFIG_HOME: directory },
-    connect: async ({ inbox = '' }) => bus.connect({ owner: undefined, inbox }).asNats,
+    async connect({ inbox = '' }) {
+      const connection = bus.connect({ owner, inbox });
+      connections.push(connection);
+      return connection.asNats;
+    },
   });
   if (code > 1 || output.includes('(internal)')) violate('command crashes', output);
   return { code, output };

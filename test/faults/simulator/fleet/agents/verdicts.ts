@@ -16,8 +16,9 @@ export const runsNow: Runs = ({ running }, version) => running?.parts.some((part
 /** Undefined also if the model changes during the questions, or no leader answers. */
 export async function falseVerdict(
   fleet: Fleet,
-  agents: readonly AgentRouter[],
+  agents: readonly Pick<AgentRouter, 'id' | 'program'>[],
   runs: Runs,
+  handled: readonly string[] = types,
 ): Promise<string | undefined> {
   const answers = await ask(fleet).catch((error: unknown) => {
     if (!(error instanceof QuorateError)) throw error;
@@ -28,7 +29,7 @@ export async function falseVerdict(
     const assigned = configIdsOf(routers.find((each) => each.id === id || each.name === id) ?? { spec: {} });
     const view = views.find((each) => each.id === id);
     for (const config of configs.filter((each) => assigned.includes(each.id))) {
-      const type = types.find((each) => each === typeOfConfig(config));
+      const type = handled.find((each) => each === typeOfConfig(config));
       const { version } = JSON.parse(dataReader(config)(id)) as Part;
       if (type === undefined || runs(program, version)) continue;
       if (rows.some((row) => row.type === type && row.routers.includes(id) && isCurrent(row)))
