@@ -14,7 +14,7 @@ import type { ConfigHistory } from '../../fleet/rollouts/config-history.js';
 import { runningConfigs, withVerdicts } from '../../fleet/rollouts/configs-answer.js';
 import { givenPlan } from '../../fleet/rollouts/read-plan.js';
 import type { ReportCounter } from '../../fleet/rollouts/report-counter.js';
-import type { LeaderContext } from '../../fleet/rollouts/rollout-driver.js';
+import type { LeaderContext } from '../../fleet/rollouts/rollout-steps.js';
 import { lookEveryMs, RolloutTimer } from '../../fleet/rollouts/rollout-timer.js';
 import type { StagedRollouts } from '../../fleet/rollouts/staged-rollouts.js';
 import { whyNotInspectable } from '../../fleet/routers/index.js';

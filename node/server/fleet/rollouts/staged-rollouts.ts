@@ -25,7 +25,8 @@ import type { EventPublisher } from '../../publish/events.js';
 import { watchedByReplacement } from './cut-off.js';
 import { Neighbours } from './neighbours.js';
 import { replacementOf, skippedCanaryError } from './replacement.js';
-import { type LeaderContext, RolloutDriver } from './rollout-driver.js';
+import { RolloutDriver } from './rollout-driver.js';
+import type { LeaderContext } from './rollout-steps.js';
 import { RolloutStore } from './rollout-store.js';
 import type { Job } from './rollout-timer.js';
 import { commandOf } from './stage-writes.js';
@@ -139,12 +140,12 @@ export class StagedRollouts {
       replaced,
       inherited,
       holders,
-    } = stalled ? replacementOf(stalled, asked, former.isGateRaised) : {};
+    } = stalled ? replacementOf(stalled, asked, former.steps.isGateRaised) : {};
     // The leader cannot edit a stored plan.
     if (plan !== asked && storedPlan !== undefined) throw skippedCanaryError();
     this.#neighbours.refuseOverlap(plan, leading.reports, stalled?.rollout.id);
     const failures = stalled ? former.failuresOf(stalled, leading) : failedChanges(this.#storage.model);
-    const openStage = former.isGateRaised ? openStageOf(plan) : undefined;
+    const openStage = former.steps.isGateRaised ? openStageOf(plan) : undefined;
     const admitted = leading.policy.admit(
       { ...given, plan, retry, holders, allowRemoval, openStage },
       failures,
@@ -152,7 +153,7 @@ export class StagedRollouts {
     );
     const onlineAtStart =
       stalled &&
-      watchedByReplacement(stalled, [...leading.reports.progress()], await former.pausedSinceMs(stalled.rollout));
+      watchedByReplacement(stalled, [...leading.reports.progress()], await former.steps.pausedSinceMs(stalled.rollout));
     const stages = plan.stages.map((routers) => routers.length);
     const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
     const [startedBy, startedAt] = [leading.by, this.#clock.now()];
@@ -171,7 +172,7 @@ export class StagedRollouts {
         startedAt,
         stages,
         openStage,
-        awaitsProbation: (former.isGateRaised && given.awaitsProbation) || undefined,
+        awaitsProbation: (former.steps.isGateRaised && given.awaitsProbation) || undefined,
         offline: [],
       },
       plan,
