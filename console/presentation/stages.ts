@@ -5,12 +5,7 @@ import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules
 import { awaitedText, waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
-import {
-  isPaused,
-  type RolloutView,
-  type StagedRollout,
-  type StageProgress,
-} from '../../messaging/wire/schemas/stages.js';
+import { type StagedRollout, type StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { type Aim, aimedText } from './aimed-commands.js';
 import { formatAge, formatDuration, plural } from './format.js';
@@ -24,11 +19,6 @@ export function stageText(stage: number, stages: number): string {
 export function stageRoutersText(routers: readonly string[], stage: number, { openStage }: StagedRollout): string {
   const none = stage === openStage ? 'the first router that comes online' : 'no further routers';
   return namesText(routers, routers.length) || none;
-}
-
-/** Whether the rollout is paused for any cause, which includes the interruption of its command. */
-export function isShownAsPaused({ rollout, driven }: Pick<RolloutView, 'rollout' | 'driven'>): boolean {
-  return rollout?.state === 'running' && rollout.halted === undefined && (isPaused(rollout) || !driven);
 }
 
 /** Routers with long keepalive intervals must answer before they get a change. */

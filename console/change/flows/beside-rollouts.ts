@@ -3,10 +3,9 @@
 import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
-import { isPaused } from '../../../messaging/wire/schemas/stages.js';
+import { isPaused, isShownAsPaused } from '../../../messaging/wire/schemas/stages.js';
 import { allRouters } from '../../client/read-routers.js';
 import { plural } from '../../presentation/format.js';
-import { isShownAsPaused } from '../../presentation/stages.js';
 import { clean } from '../../presentation/text.js';
 import type { CommandContext } from '../../terminal/context.js';
 import type { UnfinishedRollout } from '../rollout/drive/unfinished.js';

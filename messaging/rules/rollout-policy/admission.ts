@@ -95,12 +95,17 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, wh
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
 }
 
-/** The unhealthy routers in the first stage of an undo count against no limit, and do not count as its canaries. */
-function withoutUrgentRouters(fleet: Fleet, firstStage: Models): Fleet {
-  const targets = targetsOf(firstStage);
+/** The routers that get an undo with its first stage, beside the canary, because they have nothing to lose. */
+export function urgentRouters(undo: Models, { isOnline, appliedOf }: Omit<Fleet, 'model'>): ReadonlySet<string> {
+  const targets = targetsOf(undo);
   const isUrgent = (id: string): boolean =>
-    fleet.isOnline(id) && !targets.stops(id) && needsUndoFirst(fleet.appliedOf?.(id), targets.changedTypesOf(id));
-  const urgent = new Set(targets.routers.filter(isUrgent));
+    isOnline(id) && !targets.stops(id) && needsUndoFirst(appliedOf?.(id), targets.changedTypesOf(id));
+  return new Set(targets.routers.filter(isUrgent));
+}
+
+/** Those routers count against no limit, and do not count as canaries. */
+function withoutUrgentRouters(fleet: Fleet, firstStage: Models): Fleet {
+  const urgent = urgentRouters(firstStage, fleet);
   return {
     ...fleet,
     isOnline: (id) => fleet.isOnline(id) && !urgent.has(id),

@@ -278,6 +278,22 @@ export function isMoving(rollout: StagedRollout): boolean {
   return rollout.state === 'running' && rollout.drive?.detach === true && !isPaused(rollout);
 }
 
+/**
+ * Whether the leader judges the stage. A rollout that a command of 0.13.0 has left may be weeks old, so the state of its routers
+ * says nothing about the change. An interruption by a newer command leaves an empty list of drivers.
+ */
+export function isJudged(rollout: StagedRollout): boolean {
+  const { drive, halted, drivers } = rollout;
+  return (
+    drive !== undefined && halted === undefined && (isMoving(rollout) || isPaused(rollout) || drivers?.length === 0)
+  );
+}
+
+/** Whether the rollout is paused for any cause, which includes the interruption of its command. */
+export function isShownAsPaused({ rollout, driven }: Pick<RolloutView, 'rollout' | 'driven'>): boolean {
+  return rollout?.state === 'running' && rollout.halted === undefined && (isPaused(rollout) || !driven);
+}
+
 /** Whether the first stage waits for routers to return from the data of a replaced rollout to the stable data. */
 export function isReturning(rollout: StagedRollout): rollout is StagedRollout & { returning: string[] } {
   return rollout.stage === 0 && rollout.returning !== undefined;

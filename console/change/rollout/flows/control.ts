@@ -12,7 +12,9 @@ import { awaitedText, waitingText } from '../../../../messaging/rules/rollout/wi
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import {
+  isJudged,
   isReturning,
+  isShownAsPaused,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
@@ -25,7 +27,6 @@ import {
   causeText,
   heldText,
   indirectHarmWarnings,
-  isShownAsPaused,
   pausedText,
   progressText,
   returnText,
@@ -90,6 +91,7 @@ export async function pauseRollout(
   const { out } = context;
   const { rollout: found } = await unfinished(client, name);
   const rollout = await out.during('Pausing', client.request('rollout.pause', { id: found.id }));
+  refuseHalted(rollout);
   if (rollout.state !== 'running')
     throw new QuorateError(
       'not-cancellable',
@@ -243,9 +245,7 @@ function rolloutLines(context: CommandContext, view: RolloutView): readonly stri
     `${head}: ${how}, ${bakeText(rollout)}`,
     ...rows,
     ...(isReturning(rollout) ? [`  ${returnText(rollout.returning)}`] : []),
-    ...(progress === null
-      ? []
-      : [`  ${clean(progressText(progress, rollout.halted === undefined && rollout.drive !== undefined))}`]),
+    ...(progress === null ? [] : [`  ${clean(progressText(progress, driven || isJudged(rollout)))}`]),
     ...(rollout.heldBy === undefined ? [] : [`  ${clean(heldText(rollout.heldBy))}`]),
     ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
     ...(paused ? [`Continue it: ${rolloutCommand(context, 'resume', rollout)}`] : []),

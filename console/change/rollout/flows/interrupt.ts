@@ -13,6 +13,11 @@ type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 /** Job runners commonly kill a process 7.5 or 10 s after their first signal. */
 const pauseTimeoutMs = 7_000;
 
+export function printInterruption(out: Context['out'], state: string, remedy: string): void {
+  if (out.io.stderr.isTTY === true && !out.json) out.io.stderr.write('\r\u001b[K');
+  out.error(new QuorateError('stopping', `interrupted: ${state}`, { remedy }));
+}
+
 export function movingRemedy(context: Context, rollout: StagedRollout): string {
   const command = (verb: string): string => `\`${rolloutCommand(context, verb, rollout)}\``;
   return `Follow it with ${command('status --watch')}, pause it with ${command('pause')}, or undo it with ${command('abort')}.`;
@@ -31,13 +36,12 @@ export async function pausedIfInterrupted(
 ): Promise<StagedRollout> {
   const { out, signal } = context;
   if (!signal.aborted) return rollout;
-  if (out.io.stderr.isTTY === true && !out.json) out.io.stderr.write('\r\u001b[K');
   // SIGHUP means that the terminal is lost, and not that the operator wants to stop the change.
   const [state, remedy] =
     isGuest || signal.reason?.cause === 'SIGHUP'
       ? ['the rollout continues on the leader', movingRemedy(context, rollout)]
       : await pause(context, client, rollout);
-  out.error(new QuorateError('stopping', `interrupted: ${state}`, { remedy }));
+  printInterruption(out, state, remedy);
   throw signal.reason;
 }
 

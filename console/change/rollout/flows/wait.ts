@@ -16,6 +16,7 @@ import { Baseline } from '../drive/baseline.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../drive/follow-write.js';
 import { type Described, readConfigs } from '../drive/own-configs.js';
 import { undoWrite } from '../drive/undo-write.js';
+import { printInterruption } from './interrupt.js';
 import { failureOf, warningsOf } from './verdict-text.js';
 
 export const waitDefaultMs = 60_000;
@@ -229,10 +230,7 @@ export async function reportOnInterrupt<T>(
   remedy: string,
   work: () => Promise<T>,
 ): Promise<T> {
-  const tell = (): void => {
-    if (out.io.stderr.isTTY === true && !out.json) out.io.stderr.write('\r\u001b[K');
-    out.error(new QuorateError('stopping', `interrupted: ${state}`, { remedy }));
-  };
+  const tell = (): void => printInterruption(out, state, remedy);
   if (signal.aborted) tell();
   signal.throwIfAborted();
   signal.addEventListener('abort', tell);

@@ -13,13 +13,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { largePlanRemedy, planBytesMax, refuseLargePlan } from '../../../../messaging/contents/stored-plan.js';
 import { type InheritedWrite, withInheritance } from '../../../../messaging/rules/rollout/inheritance.js';
 import { cutOffBy } from '../../../../messaging/rules/rollout/lost-services.js';
-import {
-  handlesType,
-  ignoresSuccessor,
-  ignoresType,
-  isTroubled,
-  needsUndoFirst,
-} from '../../../../messaging/rules/rollout/reports.js';
+import { handlesType, ignoresSuccessor, ignoresType, isTroubled } from '../../../../messaging/rules/rollout/reports.js';
 import { inChange } from '../../../../messaging/rules/rollout/rule-health.js';
 import { countOf, withoutFinalAll } from '../../../../messaging/rules/rollout/stage-sizes.js';
 import { targetsOf } from '../../../../messaging/rules/rollout/targets.js';
@@ -30,6 +24,7 @@ import {
   uncheckedError,
   uncheckedRefusal,
 } from '../../../../messaging/rules/rollout/unchecked.js';
+import { urgentRouters } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { routersById } from '../../../../messaging/rules/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
@@ -173,9 +168,8 @@ export function planStages(given: StageInput): StagePlan | null {
   if (input.sizes[0]?.type === 'selector') refuseUncheckedStage(input.sizes[0].text, new Set(sized[0]), trials, atOnce);
   const chosen = withExposedFirst(sized, candidates, input);
   const ordered = hasCanary ? splitStages(chosen, candidates, input, ruleTrials) : chosen;
-  const isUrgent = (id: string) =>
-    input.undoes && canTakePart(id) && needsUndoFirst(appliedOf(id), targets.changedTypesOf(id));
-  const hurried = withFirst(new Set([...(ordered[0] ?? []), ...affected.filter(isUrgent)]), ordered);
+  const urgent = input.undoes ? urgentRouters(input, { ...fleet, appliedOf }) : new Set<string>();
+  const hurried = withFirst(new Set([...(ordered[0] ?? []), ...candidates.filter((id) => urgent.has(id))]), ordered);
   const replacing = withFirst(firstOfReplacement(hurried, input), hurried);
   const early = new Set([...candidates, ...(hasCanary ? (replacing[0] ?? []) : [])]);
   const own = withOpenStage(replacing, awaited, input.sizes, (id) => early.has(id)).map((stage) => [...stage]);

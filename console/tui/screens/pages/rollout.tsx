@@ -11,6 +11,7 @@ import {
   type EndedRollout,
   hasStagePassed,
   isReturning,
+  isShownAsPaused,
   isUnfinished,
   type RolloutSummary,
   type RolloutView,
@@ -21,7 +22,6 @@ import { messageText } from '../../../presentation/past-changes.js';
 import {
   causeText,
   heldText,
-  isShownAsPaused,
   pausedText,
   returnText,
   rollCallText,

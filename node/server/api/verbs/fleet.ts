@@ -141,7 +141,11 @@ export function rolloutVerbs(
         (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), false);
       return stagedRollouts.advance(leading(context), params).finally(() => rolloutTimer.wake(params.id));
     },
-    'rollout.pause': (params, context) => stagedRollouts.pause(leading(context), params),
+    'rollout.pause': async (params, context) => {
+      if (context.isDeployKey)
+        (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), false);
+      return stagedRollouts.pause(leading(context), params);
+    },
     'rollout.end': async (params, context) => {
       if (context.isDeployKey)
         (await currentGuard()).checkDriving(await stagedRollouts.plannedWrites(params.id), params.as === 'undone');

@@ -48,6 +48,9 @@ export interface Participants {
   readonly withdrawn: readonly string[];
 }
 
+export const isInherited = ({ inherited }: StagedRollout, entity: Pick<Entity, 'kind' | 'id'>): boolean =>
+  inherited?.writes[entityKey(entity)] !== undefined;
+
 export const getsRules = ({ configs }: Participant): boolean => configs.some(({ type }) => type === rulesType);
 
 /** Leaves out withdrawn routers, and those that the rollout disables, which go offline without being lost. */
@@ -136,7 +139,6 @@ function changesIn(stage: Stage) {
   const stagedFor = stagedRoutersIn(stage);
   const typesOf = (ids: readonly string[], read = model.get) =>
     ids.flatMap((id) => read('config', id) ?? []).map(typeOfConfig);
-  const isInherited = (kind: string, id: string) => rollout.inherited?.writes[entityKey({ kind, id })] !== undefined;
   // The tags of a shared config are written with the last stage, but take effect from the first stage.
   const unchecked = new Map<string, boolean>();
   const isUncheckedAllowed = (id: string): boolean =>
@@ -167,7 +169,8 @@ function changesIn(stage: Stage) {
           config: id,
           type,
           isStaged: stagedFor.get(id)?.has(router) === true,
-          ...((isInherited('config', id) || isInherited('router', router)) && { isInherited: true }),
+          ...((isInherited(rollout, { kind: 'config', id }) ||
+            isInherited(rollout, { kind: 'router', id: router })) && { isInherited: true }),
           allowsUnchecked: isUncheckedAllowed(id),
         })),
       ),

@@ -10,6 +10,7 @@ import { formatPosition } from '../../../../messaging/wire/position.js';
 import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js';
 import {
   type FailedChange,
+  isJudged,
   isMoving,
   isPaused,
   isReturning,
@@ -105,7 +106,7 @@ export class RolloutDriver {
     return this.inTurn(leading, async () => {
       const rollout = this.#store.named(this.id);
       const { state, drive, pausedBy } = rollout;
-      if (state !== 'running' || pausedBy !== undefined) return rollout;
+      if (state !== 'running' || pausedBy !== undefined || rollout.halted !== undefined) return rollout;
       if (interrupted)
         return drive && isMoving(rollout)
           ? this.#store.update(leading, rollout, { drive: { ...drive, detach: false }, drivers: [] })
@@ -196,9 +197,7 @@ export class RolloutDriver {
    * @returns the time until the next call
    */
   async attend(found: StagedRollout, leadingAs: (operator: string) => LeaderContext): Promise<number> {
-    // A rollout that a command of 0.13.0 has left may be weeks old, so the state of its routers says nothing about the change.
-    const isLeftBehind = !isMoving(found) && !isPaused(found) && found.drivers?.length !== 0;
-    if (found.state === 'running' && (isLeftBehind || !found.drive || found.halted !== undefined)) return lookEveryMs;
+    if (found.state === 'running' && !isJudged(found)) return lookEveryMs;
     const leadingFor = ({ endedBy, drivers, startedBy }: StagedRollout) =>
       leadingAs(endedBy ?? drivers?.[0] ?? startedBy);
     // Another operator may have resumed the rollout by the time of this turn.

@@ -46,7 +46,7 @@ import { partOfStamp } from '../../changes/entity-writes.js';
 import { changesBack, firstOf, matching } from '../../changes/past-changes.js';
 import { needsSchemaCheck, type SchemaChecks } from '../../changes/schema-checks.js';
 import { planUndo } from '../../changes/undo.js';
-import { originalsIn } from './participants.js';
+import { isInherited, originalsIn } from './participants.js';
 
 export interface StageWriteDeps {
   readonly model: ModelStore;
@@ -168,10 +168,6 @@ export class StageWrites {
     return kept.slice(0, keptListedMax);
   }
 
-  #isInherited(entity: Pick<Entity, 'kind' | 'id'>): boolean {
-    return this.#rollout.inherited?.writes[entityKey(entity)] !== undefined;
-  }
-
   /** The writes that give routers back what they had before the rollouts that this one has replaced. */
   #inheritedInverses(keep: (error: unknown) => void): readonly EntityCommand[] {
     const { model } = this.#deps;
@@ -243,7 +239,9 @@ export class StageWrites {
       .filter((command) => !this.#isRetired(subjectOf(command)))
       .flatMap((command) => without(command, 'window'))
       .flatMap((command) =>
-        this.#isInherited(subjectOf(command)) ? without(command, inheritedFieldOf(subjectOf(command))) : command,
+        isInherited(this.#rollout, subjectOf(command))
+          ? without(command, inheritedFieldOf(subjectOf(command)))
+          : command,
       )
       .map((command) => (subjectOf(command).spec?.['next'] == null ? command : endingStages(command)));
   }

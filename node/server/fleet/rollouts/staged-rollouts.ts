@@ -9,7 +9,7 @@ import type { ApiParsedParams } from '../../../../messaging/wire/schemas/api.js'
 import type { RolloutStart, StoredPlan } from '../../../../messaging/wire/schemas/stages.js';
 import {
   hasStagePassed,
-  isPaused,
+  isShownAsPaused,
   isUnfinished,
   openStageOf,
   type RolloutPlan,
@@ -70,9 +70,9 @@ export class StagedRollouts {
   }
 
   #summaryOf(rollout: StagedRollout, all: readonly StagedRollout[]): RolloutSummary {
-    const { id, title, startedBy, state, stage, stages, halted } = rollout;
+    const { id, title, startedBy, state, stage, stages } = rollout;
     const driven = this.#driverOf(id).isDriven(rollout);
-    const paused = state === 'running' && halted === undefined && (isPaused(rollout) || !driven);
+    const paused = isShownAsPaused({ rollout, driven });
     return {
       id,
       name: nameAmong(rollout, all),
