@@ -5,7 +5,7 @@ import { namesText, outcomeText, withoutChangeText } from '../../messaging/rules
 import { awaitedText, waitingText } from '../../messaging/rules/rollout/windows.js';
 import { policyText } from '../../messaging/rules/rollout-policy/settings.js';
 import type { ReportSummary } from '../../messaging/wire/schemas/rollout.js';
-import { type StagedRollout, type StageProgress } from '../../messaging/wire/schemas/stages.js';
+import type { StagedRollout, StageProgress } from '../../messaging/wire/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/wire/schemas/status.js';
 import { type Aim, aimedText } from './aimed-commands.js';
 import { formatAge, formatDuration, plural } from './format.js';

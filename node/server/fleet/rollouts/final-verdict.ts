@@ -10,11 +10,11 @@ import type { RouterView } from '../../../../messaging/wire/schemas/router.js';
 import type { RunningConfig } from '../../../../messaging/wire/schemas/running-configs.js';
 import { isCurrent, mergedRows } from '../../../../messaging/wire/schemas/running-configs.js';
 import type { RolloutVerdict, StagedRollout } from '../../../../messaging/wire/schemas/stages.js';
-import { RouterReports } from '../routers/reports.js';
-import { ConfigHistory } from './config-history.js';
+import type { RouterReports } from '../routers/reports.js';
+import type { ConfigHistory } from './config-history.js';
 import { runningConfigs } from './configs-answer.js';
 import type { Participant } from './participants.js';
-import { ReportCounter } from './report-counter.js';
+import type { ReportCounter } from './report-counter.js';
 
 export interface VerdictSources {
   readonly reports: RouterReports;

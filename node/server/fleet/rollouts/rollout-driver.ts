@@ -21,9 +21,9 @@ import {
 } from '../../../../messaging/wire/schemas/stages.js';
 import { readBarrier, requireMeta } from '../../../member/callers/requests.js';
 import type { Clock } from '../../../member/clock.js';
-import { type ModelStore } from '../../../model/index.js';
+import type { ModelStore } from '../../../model/index.js';
 import { type JudgedStage, judgedAgainInMs } from './next-step.js';
-import { type Stage } from './participants.js';
+import type { Stage } from './participants.js';
 import { allowsReturn, failuresOfStalled, untriedWritesOf } from './replacement.js';
 import type { DriverDeps, LeaderContext } from './rollout-steps.js';
 import { RolloutSteps, stepKeyOf } from './rollout-steps.js';

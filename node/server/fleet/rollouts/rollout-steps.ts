@@ -3,7 +3,7 @@
 import { isRefusedWrite } from '../../../../messaging/rules/rollout/report-verdict.js';
 import { idsOf } from '../../../../messaging/rules/rollout-policy/admission.js';
 import { exposedTo, failuresAfter, failuresWith } from '../../../../messaging/rules/rollout-policy/failed-changes.js';
-import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
+import type { SerialQueue } from '../../../../messaging/util/serial-queue.js';
 import { toQuorateError } from '../../../../messaging/wire/errors.js';
 import { revertIdOf } from '../../../../messaging/wire/identifiers.js';
 import type { RolloutVerdict } from '../../../../messaging/wire/schemas/stages.js';

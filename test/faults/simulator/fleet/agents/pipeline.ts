@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runCli } from '../../../../../console/cli/index.js';
-import { BusConnection } from '../bus.js';
+import type { BusConnection } from '../bus.js';
 import { clusterName, type Site } from '../site.js';
 import { SimulatedProcess } from '../virtual-time.js';
 import { exporterType, type Part, types } from './program.js';
