@@ -45,7 +45,12 @@ export async function folderFleet(cluster: TestCluster, ids: readonly string[]) 
     async start(id: string, main = quorateMain): Promise<RunningProcess> {
       await agents.get(id)?.stop();
       writeTree(at(id), { '.gitkeep': '' });
-      const commands = { reload: 'echo >>reloads', health: '! grep -qs harm conf.d/a', healthDelay: '0s' };
+      const commands = {
+        reload: 'echo >>reloads',
+        health: '! grep -qs harm conf.d/a',
+        healthDelay: '0s',
+        probation: '1s',
+      };
       const router = { id, dataDir: 'data', apply: { 'web.v1': { folder: 'conf.d', field: 'files', ...commands } } };
       writeFileSync(at(id, 'quorate.yaml'), JSON.stringify({ cluster: cluster.name, nats: cluster.natsUrl, router }));
       const agent = await startProcess(process.execPath, [main, 'router'], { name: id, cwd: at(id) });

@@ -34,7 +34,7 @@ export async function startSites(cluster: TestCluster, main = quorateMain) {
   async function restart(id: string, health?: string): Promise<void> {
     await running.get(id)?.stop();
     const reload = 'cp app.conf loaded; { cat loaded; echo; } >>loads';
-    const rule = { file: 'app.conf', field: 'text', reload, health, healthDelay: '0s' };
+    const rule = { file: 'app.conf', field: 'text', reload, health, healthDelay: '0s', probation: '1s' };
     const router = { id, dataDir: 'data', apply: { 'app.v1': rule } };
     writeFileSync(at(id, 'quorate.yaml'), JSON.stringify({ cluster: cluster.name, nats: cluster.natsUrl, router }));
     running.set(id, await startProcess(process.execPath, [main, 'router'], { name: id, cwd: folders.get(id) }));
