@@ -10,6 +10,7 @@
 import { plural } from '../../util/words.js';
 import { QuorateError } from '../../wire/errors.js';
 import type { RouterView } from '../../wire/schemas/router.js';
+import { expectingRules } from '../rollout/delivered-rules.js';
 import { cutOffBy } from '../rollout/lost-services.js';
 import { reportOf } from '../rollout/programs.js';
 import { ignoresSuccessor, namesText } from '../rollout/reports.js';
@@ -27,11 +28,8 @@ const noEntities: Models['before'] = [];
 /** The working routers that a change without stages would give new data, or stop. */
 export function workingRoutersIn(change: ViewedChange, cutOff = cutOffBy(change)): AffectedRouters {
   const views = new Map(change.routers.filter(isInService).map((view) => [view.id, view]));
-  const { changed, stopped } = affectedRouters(
-    change,
-    ignoresSuccessor((id) => reportOf(views.get(id)), true),
-    cutOff,
-  );
+  const expectedOf = (id: string) => expectingRules(reportOf(views.get(id)), targetsOf(change).touchedTypesOf(id));
+  const { changed, stopped } = affectedRouters(change, ignoresSuccessor(expectedOf, true), cutOff);
   const takesPart = handlerLookup(change);
   const losers = new Set(cutOff);
   const isWorking = (id: string): boolean => {
