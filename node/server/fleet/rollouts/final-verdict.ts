@@ -38,9 +38,11 @@ export async function finalVerdict(
   const scope = position !== null && comparable(position, newest) ? { position, concerned: true } : { routers: ids };
   const summary = await counter.summarize(reports, { ...scope, allRejections: false, prompt: true, knownOnly: true });
   const byId = new Map(participants.map((each) => [each.id, each]));
-  const isChanged = (router: string, type: string, isLost: boolean): boolean => {
+  const isChanged = (router: string, type: string, mayBeRemoved: boolean): boolean => {
     const { configs = [], types } = byId.get(router) ?? {};
-    return configs.some((each) => each.type === type) || (isLost && types?.().after.includes(type) === false);
+    if (configs.some((each) => each.type === type)) return true;
+    const held = mayBeRemoved ? types?.() : undefined;
+    return held?.before.includes(type) === true && !held.after.includes(type);
   };
   const rows: RunningConfig[] = [];
   for (let rest = ids; rest.length > 0;) {
