@@ -133,7 +133,9 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
-  const reports = new Map(routers.filter(({ online }) => online).map((view) => [view.id, reportOf(view)]));
+  const online = routers.filter((view) => view.online);
+  const reports = new Map(online.map((view) => [view.id, reportOf(view)]));
+  const states = new Map(online.map((view) => [view.id, applyStateOf(view)]));
   const outcome: Outcome = {
     applied: [],
     rejected: [],
@@ -154,12 +156,7 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     if ((report ?? before)?.health?.healthy === false)
       outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
-    else if (onlyWaits(view))
-      outcome[
-        routers.some((now) => now.id === router && now.online && applyStateOf(now) === 'applied')
-          ? 'applied'
-          : 'pending'
-      ].push(router);
+    else if (onlyWaits(view)) outcome[states.get(router) === 'applied' ? 'applied' : 'pending'].push(router);
     else if (!needsRetry(before) && report?.health?.healthy !== true) {
       if (report?.retries === before?.retries) outcome.reloading.push(router);
       outcome.unrepaired.push({ router, reason: healthReasonOf(report ?? before) });
@@ -169,6 +166,8 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
       outcome.reloading.push(router);
       outcome.unrepaired.push({ router, reason: healthReasonOf(report) });
     }
+    // One program may have recovered while the others still apply the changes that the retry has hurried.
+    else if (hurriedText(view) && states.get(router) === 'pending') outcome.pending.push(router);
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
