@@ -51,6 +51,7 @@ export function stageStateText({ state, bakeLeftMs, routers, harmedByOthers }: S
   if (state === 'waiting') return 'waiting for the routers to apply the change';
   if (state !== 'baking') return `the stage has ${state}`;
   if (bakeLeftMs === 0 && routers.onProbation) return probationText(routers.onProbation);
+  if (bakeLeftMs === 0 && Object.values(routers.counts).every((count) => !count)) return 'choosing a canary';
   if (bakeLeftMs === 0) return 'baked, waiting to hear from each router';
   return `baking, ${formatDuration(Math.ceil(bakeLeftMs / 1_000) * 1_000)} left`;
 }

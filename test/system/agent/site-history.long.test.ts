@@ -15,7 +15,13 @@ test('the history of a router has each change of its data once, while it had tha
     ['a2', 'd2', 'all'],
     ['a2', 'd3', 'all'],
   ] as const) {
-    const result = await sites.apply({ configs: { app, dns }, routers: { dns: routers } }, '--stages', '1,2,100%');
+    const result = await sites.apply(
+      { configs: { app, dns }, routers: { dns: routers } },
+      '--stages',
+      '1,2,100%',
+      '--bake',
+      '1s',
+    );
     t.is(result.code, 0, outputText(result));
   }
   const historyOf = async (id: string, ...flags: readonly string[]) => {

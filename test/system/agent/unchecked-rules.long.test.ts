@@ -1,8 +1,9 @@
 /** Stages on real agents whose rules have no `health`. */
+
 import { randomUUID } from 'node:crypto';
 import test, { type ExecutionContext } from 'ava';
+import { eventually } from '../../../messaging/testing/wait.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
-import { eventually } from '../../support/wait.js';
 import { fileOf } from '../rollouts/policy-fleet.js';
 import { startSites } from './support/signalled-sites.js';
 import { checkUncheckedRules } from './support/unchecked-rules.js';
@@ -38,7 +39,7 @@ test.serial('such a rule does not vouch for the data with which other routers ar
     const routers = ['shop-2', 'shop-3'].map(
       (name) => `{kind: router, name: ${name}, spec: {disabled: ${isDisabled}}}`,
     );
-    return sites.quorate('model', 'update', '-f', fileOf(...routers));
+    return sites.quorate('model', 'update', '-f', fileOf(...routers), ...(isDisabled ? ['--stages', 'none'] : []));
   };
   t.like(await update(true), { code: 0 });
   t.like(await sites.quorate('model', 'update', 'config', 'app', '--set', 'data.text=new'), { code: 0 });

@@ -23,7 +23,7 @@ for (const policy of ['clear', 'set --stages 1,100% --bake 100ms'])
   });
 
 test('a router that dies during its probation fails the command', async (t) => {
-  const { atOnce, plain, start, viewOf } = await startSites(t);
+  const { cluster, atOnce, plain, start, loaded, viewOf } = await startSites(t);
   await atOnce(files(80));
   const stop = await start('shop-1', { probationMs: 3_600_000 });
   for (const [port, flag] of [
@@ -31,9 +31,10 @@ test('a router that dies during its probation fails the command', async (t) => {
     [82, '--stages none'],
   ] as const)
     t.like(await plain(`${files(port)} ${flag}`), { code: 0 }, `${flag} does not wait for the probation`);
-  const before = (await viewOf('shop-1'))?.applied?.position?.index ?? 0;
   const running = plain(files(83));
-  await eventually(async () => ((await viewOf('shop-1'))?.applied?.position?.index ?? 0) > before, {
+  await eventually(() => loaded.includes('shop-1 83'), { what: 'the change' });
+  const { position } = await cluster.api.request('routers.rollout', {});
+  await eventually(async () => (await viewOf('shop-1'))?.applied?.position?.index === position.index, {
     what: 'the report',
   });
   await stop();

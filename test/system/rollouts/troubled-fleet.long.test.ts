@@ -1,7 +1,8 @@
 /** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
+
 import test from 'ava';
 import { dataReader } from '../../../messaging/rules/rollout/targets.js';
-import { eventually } from '../../support/wait.js';
+import { eventually } from '../../../messaging/testing/wait.js';
 import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './policy-fleet.js';
 
 const { cluster, api, quorate, routers, leader, end } = await startPolicyFleet(1);
@@ -91,7 +92,8 @@ test.serial('silent routers count, also for a leader that has never heard them',
   await cluster.remove('n1');
   await eventually(async () => (await leader()).routers.known === 3, { what: 'the new leader to know the routers' });
   await t.throwsAsync(api.request('model.update', write), { ...refused, message: /stop 3 routers/ });
-  t.regex((await quorate(`apply -f ${fleet(82)} --applyset fleet`)).stderr, /no router can confirm.*--i-understand/s);
+  t.regex((await quorate(`apply -f ${fleet(82)} --applyset fleet`)).stdout, /waiting for a router to come online/);
+  t.like(await quorate('rollout abort --yes'), { code: 0 });
   const prune = `apply -f ${fileOf('{kind: configType, name: web.v1, spec: {schema: {}}}')} --applyset fleet --prune --yes`;
   t.regex((await quorate(prune)).stderr, /counts for a day.*quorate routers retire ID/s);
   for (const id of ids) await quorate(`routers retire ${id} --keep-key --yes`);

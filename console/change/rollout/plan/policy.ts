@@ -157,11 +157,7 @@ function wayOut({ refusal, stopped, changed, isStageable }: Impact, write: Refus
     return 'Repeat the command after that window, or apply the changes together, in stages.';
   if (stopped.length + changed.length <= allowance.limit)
     return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
-  if (isStageable) {
-    const inStages = `Do it in stages: ${commandWithStages(write.args ?? [], stages)}`;
-    if (changed.some(fleetOf(write.routers).isOnline)) return inStages;
-    return `Wait until one of ${namesText(changed, changed.length)} is online, because a stage needs a router that tries it. ${inStages}`;
-  }
+  if (isStageable) return `Do it in stages: ${commandWithStages(write.args ?? [], stages)}`;
   return `${namesText(stopped, stopped.length)} would be disabled, deleted, or left without a config or any service, which no stage can test. ${stopRemedy(stopped, write)}`;
 }
 

@@ -1,13 +1,14 @@
 /** Real agents whose rules are delivered. Each program is a file, which the word `harm` makes ill once it is loaded. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { stringify } from 'yaml';
+import { eventually } from '../../../../messaging/testing/wait.js';
 import { productDefaults, quorateOn } from '../../../support/cli.js';
 import { startCluster } from '../../../support/cluster.js';
 import { quorateMain, type RunningProcess, startProcess } from '../../../support/process.js';
 import { newSigner } from '../../../support/signers.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
-import { eventually } from '../../../support/wait.js';
 
 const timeoutMs = 120_000;
 
@@ -108,6 +109,8 @@ export async function startRuledSites(t: Test, ids: readonly string[]) {
     (await cluster.api.request('status.get', {}, { node: 'leader' })).gates.includes('windows'),
   );
   const set = ['--applyset', 'shops', '--prune'];
+  // Neither waits for the probation, during which many tests act.
+  const quickly = ids.length > 1 ? ['--bake', '1s'] : ['--stages', 'none'];
   return {
     cluster,
     signer,
@@ -119,7 +122,7 @@ export async function startRuledSites(t: Test, ids: readonly string[]) {
     launch,
     agentOf: (id: string) => agents.get(id),
     apply: (commit: Commit, ...flags: readonly string[]) =>
-      quorate('apply', '-f', write(commit), ...set, '--yes', ...(ids.length > 1 ? ['--bake', '1s'] : []), ...flags),
+      quorate('apply', '-f', write(commit), ...set, '--yes', ...(flags.includes('--stages') ? [] : quickly), ...flags),
     diff: (commit: Commit, ...flags: readonly string[]) => quorate('diff', '-f', write(commit), ...set, ...flags),
     /** Starts the agent, or starts it again. @param signers null for a site without any */
     async start(id: string, { local, signers = signer.line() }: { local?: Rules; signers?: string | null } = {}) {
