@@ -172,7 +172,7 @@ export const errorTable = {
     'Fix the cause on the router, or correct the entity. To see what an undo of the whole command would revert: `quorate model undo CHANGE --dry-run`.',
   ),
   'change-not-running': entry(
-    'The change was written, but an online router does not run it, because its agent has no rule for the config, a file was edited by hand, or the program is unhealthy.',
+    'The change was written, but an online router does not run it, because its agent has no rule for the config, a file was edited by hand, the program is unhealthy, a clone of the router lacks the change, or its data is that of a paused rollout.',
     'Add the rule to the agent, or write and load the files again with `quorate routers retry ID`. `quorate routers configs` shows what each router runs.',
   ),
   'rollout-failed': entry(
@@ -185,7 +185,7 @@ export const errorTable = {
   ),
   'policy-violation': entry(
     'The change would reach more routers at once than the rollout policy allows.',
-    'Make the change in stages with `quorate apply -f FILE --stages LIST --bake TIME`, or for fewer routers in each bake time. A new leader briefly counts routers that it has never heard, so after an election, try again. See `quorate rollout policy show`, or add `--i-understand CLUSTER` in an emergency.',
+    'Make the change in stages with `quorate apply -f FILE --stages LIST --bake TIME`, or for fewer routers in each bake time. A new leader briefly counts routers that it has never heard, so after an election, try again. See `quorate rollout policy show`. In an emergency, `--stages none` waives the default policy, and `--i-understand CLUSTER` overrides a stored one.',
   ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',
