@@ -106,7 +106,7 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     });
     if (settings.reports) client.onApply(() => {});
     for (const type of [settings.configType ?? []].flat())
-      client.onConfig(type, { apply: () => {}, health: () => true });
+      client.onConfig(type, { apply: () => {}, health: () => true, probationMs: 0 });
   }
 }
 

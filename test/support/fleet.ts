@@ -82,7 +82,7 @@ export interface FleetOptions {
   readonly scope?: 'whole' | 'own';
   /** Whether the routers apply each change immediately and report that they have applied it. Default false. */
   readonly reports?: boolean;
-  /** The type of config that the routers take through `onConfig`. They apply it immediately, and are healthy. */
+  /** The type of config that the routers take through `onConfig`. They apply it at once, are healthy, and have no probation. */
   readonly configType?: string | readonly string[];
   readonly keepaliveMs?: number;
   readonly mix?: FleetMix | undefined;
