@@ -191,12 +191,7 @@ export class PolicyGuard {
     if (waiting.length === 0) return;
     const newest = lastChangeOf(requireMeta(model));
     const ids = new Set(waiting.map(([router]) => router));
-    const seen = new Map(
-      Array.from(
-        reports().progress((id) => ids.has(id)),
-        (each) => [each.id, each],
-      ),
-    );
+    const seen = new Map(Array.from(reports().progress(ids), (each) => [each.id, each]));
     const routers = waiting.filter(([router, index]) => {
       const { applied } = seen.get(router) ?? {};
       const written = { ...newest, index: Math.min(index, newest.index) };

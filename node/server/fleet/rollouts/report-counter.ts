@@ -7,7 +7,7 @@ import { withoutPrograms } from '../../../../messaging/rules/rollout/programs.js
 import { hasReached, unhealthyOf } from '../../../../messaging/rules/rollout/reports.js';
 import { waitingRouters } from '../../../../messaging/rules/rollout/windows.js';
 import { boundedCache, type Cache } from '../../../../messaging/util/caches.js';
-import { cached } from '../../../../messaging/util/memoize.js';
+import { cached, memoized } from '../../../../messaging/util/memoize.js';
 import { QuorateError } from '../../../../messaging/wire/errors.js';
 import { configIdsOf } from '../../../../messaging/wire/kinds/config.js';
 import { comparable, formatPosition, type Position } from '../../../../messaging/wire/position.js';
@@ -54,12 +54,13 @@ export class ReportCounter {
 
   async summarize(reports: RouterReports, params: Params): Promise<ReportSummary> {
     const position = this.#target(params.position);
-    const wanted = params.routers && new Set(params.routers);
-    const unconcerned = await this.#unconcerned(reports, position, params);
-    const routers = [...reports.progress((id) => wanted?.has(id) ?? !unconcerned.has(id))];
+    const fleet = this.#fleetOf(reports);
+    const wanted = params.routers ? new Set(params.routers) : await this.#concerned(reports, fleet, position, params);
+    const unconcerned = params.routers ? 0 : fleet.size - wanted.intersection(fleet).size;
+    const routers = [...reports.progress(wanted)];
     const mayBeOnline = (id: string): boolean => !params.knownOnly && reports.presence.census.isUnknown(id);
     const known = new Set(routers.map(({ id }) => id));
-    const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !unconcerned.has(id) && !known.has(id));
+    const absent = [...wanted.difference(known)];
     const needsJournal = absent.length > 0 || routers.some((router) => !isDecidedByPosition(router, position));
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
     const outcomes = [
@@ -74,10 +75,11 @@ export class ReportCounter {
     if (params.prompt) reports.prompt(awaited.map(({ id }) => id));
     return {
       ...summary,
-      counts: { ...counts, ...(unconcerned.size > 0 && { unconcerned: unconcerned.size }) },
+      counts: { ...counts, ...(unconcerned > 0 && { unconcerned }) },
       ...(params.lost && { lost }),
       ...(unhealthy && { unhealthy }),
-      ...(params.list && listOf(params.list === 'online' ? online.map(({ id }) => id) : [...unconcerned])),
+      ...(params.list === 'online' && listOf(online.map(({ id }) => id))),
+      ...(params.list === 'unconcerned' && listOf(params.routers ? [] : [...fleet.difference(wanted)])),
       ...(areAllOffline(command, offline, outcomes.length) && { unconfirmed: true }),
     };
   }
@@ -121,21 +123,21 @@ export class ReportCounter {
     );
   }
 
-  /** The routers that the command does not concern. Empty if the request lists routers, or names no command. */
-  async #unconcerned(reports: RouterReports, last: Position, params: Params): Promise<ReadonlySet<string>> {
-    if (params.routers !== undefined || params.position === undefined || params.allRejections) return new Set();
-    const untouched = () =>
-      reports.unconcerned(async () => {
-        const { first, indexes } = await this.#commandAt(last);
-        return { first, last, indexes };
-      });
+  /** The routers that the command concerns. All, if the request names no command. */
+  async #concerned(reports: RouterReports, fleet: ReadonlySet<string>, last: Position, params: Params) {
+    if (params.position === undefined || params.allRejections) return fleet;
     const reach = params.concerned ? (await this.#commandAt(last)).reach.now() : undefined;
-    if (reach === undefined) return untouched();
-    const others = [...reports.progress((id) => !reach.routers.has(id))];
-    const ids = reach.isOpen
-      ? others.flatMap((router) => (router.applied?.isAgent ? router.id : []))
-      : [...others.map(({ id }) => id), ...this.#routersOfModel().filter((id) => !reach.routers.has(id))];
-    return new Set([...ids, ...(await untouched())]);
+    const exists = (id: string): boolean => fleet.has(id) || this.#model.get('router', id) !== undefined;
+    const reached = new Set(reach?.routers.values().filter(exists));
+    const agents = [...(reach?.isOpen ? reports.progress() : [])].flatMap(({ id, applied }) =>
+      applied?.isAgent ? id : [],
+    );
+    const among = reach?.isOpen === false ? reached : fleet.difference(new Set(agents)).union(reached);
+    const untouched = await reports.unconcerned(among, async () => {
+      const { first, indexes } = await this.#commandAt(last);
+      return { first, last, indexes };
+    });
+    return among.difference(untouched);
   }
 
   async #commandAt(position: Position): Promise<CommandChanges> {
@@ -143,6 +145,11 @@ export class ReportCounter {
     const command = await sharedSearch(this.#commands, key, () => CommandChanges.at(this.#model, position));
     await command.catchUp();
     return command;
+  }
+
+  /** The routers that are known or in the model. A request about a few of them must not cost more in a large fleet. */
+  #fleetOf(reports: RouterReports): ReadonlySet<string> {
+    return unionOf(reports.ids())(this.#routersOfModel());
   }
 
   #routersOfModel(): readonly string[] {
@@ -153,6 +160,10 @@ export class ReportCounter {
     return this.#routerIds.ids;
   }
 }
+
+const unionOf = memoized((known: readonly string[]) =>
+  memoized((inModel: readonly string[]): ReadonlySet<string> => new Set([...known, ...inModel])),
+);
 
 /** Counts the routers by their outcomes, and names the first of each kind. */
 export function summaryOf(

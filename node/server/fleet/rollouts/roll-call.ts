@@ -32,7 +32,7 @@ export class RollCall {
     if (key !== this.#key) this.#heardBefore.clear();
     this.#key = key;
     const ids = new Set(routers);
-    const called = [...reports.progress((id) => ids.has(id))].filter(
+    const called = [...reports.progress(ids)].filter(
       ({ id, keepaliveMs, presence }) => (keepaliveMs !== undefined || this.#absent.has(id)) && presence !== 'offline',
     );
     for (const { id, heardAt } of called) if (!this.#heardBefore.has(id)) this.#heardBefore.set(id, heardAt);
@@ -48,7 +48,7 @@ export class RollCall {
   async call(watched: Watched, reports: Reports, clock: Timers, sinceMs = -Infinity): Promise<Watched> {
     if (watched === undefined) return undefined;
     const askable = new Set(watched.routers.filter((id) => reports.answersPrompts(id)));
-    const called = [...reports.progress((id) => askable.has(id))].filter(
+    const called = [...reports.progress(askable)].filter(
       ({ presence, heardAt }) => presence === 'online' && heardAt >= sinceMs,
     );
     const awaited = new Map(called.map(({ id, heardAt }) => [id, heardAt]));
@@ -83,7 +83,7 @@ export class RollCall {
 }
 
 function takeHeard(awaited: Map<string, number>, reports: Pick<Reports, 'progress'>): readonly string[] {
-  const heard = [...reports.progress((id) => awaited.has(id))].flatMap(({ id, heardAt }) =>
+  const heard = [...reports.progress(new Set(awaited.keys()))].flatMap(({ id, heardAt }) =>
     heardAt === awaited.get(id) ? [] : id,
   );
   for (const id of heard) awaited.delete(id);

@@ -149,7 +149,7 @@ export class StageJudge {
     const { verdictOf } = await verdictsOn(rollout, watch, counter);
     const returning = new Set(rollout.returning);
     const nowMs = this.#clock.monotonicMs();
-    const seen = [...reports.progress((id) => returning.has(id))];
+    const seen = [...reports.progress(returning)];
     const { failed = [], returned = [] } = Object.groupBy(seen, (each) => returnStateOf(each, verdictOf(each)));
     const answered = new Set([...failed, ...returned].map(({ id }) => id));
     const awaited = [...returning].filter((id) => !answered.has(id) && reports.presence.mayBeOnline(id));

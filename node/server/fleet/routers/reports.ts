@@ -19,6 +19,7 @@ import type { RouterEvent } from '../../../../messaging/wire/schemas/events.js';
 import type { Rejection } from '../../../../messaging/wire/schemas/rollout.js';
 import type { RouterDirect } from '../../../../messaging/wire/schemas/router.js';
 import type { NodeStatus } from '../../../../messaging/wire/schemas/status.js';
+import type { DirectedDelivery } from './directed/index.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { HealthEvents } from './health-events.js';
 import { serviceLimits as limits } from './limits.js';
@@ -30,7 +31,7 @@ import { WindowWatch } from './window-watch.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;
-  readonly directed?: { untouchedBy(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> };
+  readonly directed?: Pick<DirectedDelivery, 'untouchedBy'>;
   readonly standing: () => Standing;
   readonly model: Pick<RouterModelReader, 'entity'>;
   readonly publishEvent: (
@@ -72,13 +73,18 @@ export class RouterReports {
     return this.#rejections;
   }
 
-  progress(isWanted?: (router: string) => boolean): Iterable<Progress> {
-    return this.#options.presence.views.progress(this.#options.standing(), isWanted);
+  progress(among?: ReadonlySet<string>): Iterable<Progress> {
+    return this.#options.presence.views.progress(this.#options.standing(), among);
   }
 
-  /** The directed routers that none of these changes concerned. `changes` is called only if there are directed routers. */
-  async unconcerned(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
-    return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
+  /** The ids of the known routers. The list stays the same object until a router is added or forgotten. */
+  ids(): readonly string[] {
+    return this.#options.presence.views.ids();
+  }
+
+  /** Those of these routers that are directed, and that none of the changes concerned. `changes` is called only if needed. */
+  async unconcerned(among: ReadonlySet<string>, changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
+    return (await this.#options.directed?.untouchedBy(among, changes)) ?? new Set();
   }
 
   get presence(): Pick<

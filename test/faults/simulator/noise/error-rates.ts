@@ -93,7 +93,7 @@ function callSample(fleet: NoisyFleet, time: { nowMs: number }): Promise<Watched
   return new RollCall().call(
     watchedAtStart(fleet.reports(time.nowMs)),
     {
-      progress: (isWanted) => fleet.reports(time.nowMs, isWanted),
+      progress: (among) => fleet.reports(time.nowMs, (id) => among?.has(id) ?? true),
       prompt: () => {},
       presence: { requests: { ask: () => {} } },
       answersPrompts: () => true,

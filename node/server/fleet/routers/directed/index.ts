@@ -121,13 +121,14 @@ export class DirectedDelivery {
     return isRecent && isSamePosition(this.reach(router, held), newest) ? held : newest;
   }
 
-  /** The directed routers that none of the changes concerned. */
-  async untouchedBy(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
+  /** Those of these routers that are directed, and that none of the changes concerned. */
+  async untouchedBy(among: ReadonlySet<string>, changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
     const untouched = new Set<string>();
     if (!this.#isUsed) return untouched;
     const set = await changes();
     const log = await this.#caughtUp();
-    for (const { id } of this.#options.presence.directed()) if (log?.isUntouched(id, set)) untouched.add(id);
+    for (const id of among)
+      if (this.#options.presence.recipient(id)?.directed && log?.isUntouched(id, set)) untouched.add(id);
     return untouched;
   }
 

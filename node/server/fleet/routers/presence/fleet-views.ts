@@ -4,6 +4,7 @@ import type { AppliedReport } from '../../../../../messaging/rules/rollout/progr
 import { type ApplyState, applyStateOf } from '../../../../../messaging/rules/rollout/reports.js';
 import type { WindowKeeper } from '../../../../../messaging/rules/rollout/windows.js';
 import { firstMatching } from '../../../../../messaging/util/binary-search.js';
+import { byCodeUnit } from '../../../../../messaging/wire/model/entity-hash.js';
 import type { RouterView } from '../../../../../messaging/wire/schemas/router.js';
 import type { Holding } from '../verification/objections.js';
 import type { Liveness } from './liveness.js';
@@ -92,12 +93,10 @@ export class FleetViews {
     }
   }
 
-  /** Yields the progress of all known routers, ordered by id. */
-  *progress(standing: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
-    for (const seen of this.#parts
-      .sortedIds()
-      .filter(isWanted)
-      .flatMap((id) => this.#parts.routers.get(id) ?? [])) {
+  /** Yields the progress of those routers that are known, ordered by id. By default, of all of them. */
+  *progress(standing: Standing, among?: ReadonlySet<string>): Generator<Progress> {
+    const ids = among === undefined ? this.#parts.sortedIds() : [...among].sort(byCodeUnit);
+    for (const seen of ids.flatMap((id) => this.#parts.routers.get(id) ?? [])) {
       yield progressOf(seen, standing, this.#parts.liveness, (report) => this.#parts.lifted(seen, report));
     }
   }
@@ -135,6 +134,10 @@ export class FleetViews {
   *holdings(nowMs: number): Generator<Holding> {
     for (const seen of this.#parts.routers.values())
       if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
+  }
+
+  ids(): readonly string[] {
+    return this.#parts.sortedIds();
   }
 
   /** The first `limit` ids that sort after `after`. */

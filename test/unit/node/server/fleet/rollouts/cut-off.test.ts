@@ -92,9 +92,9 @@ for (const [title, answersAtMs, absent, waitedMs] of [
   test(`roll call: ${title}`, async (t) => {
     const time = { nowMs: 0 };
     const asked = new Set<string>();
-    const progress = (isWanted = (_id: string) => true) =>
+    const progress = (among?: ReadonlySet<string>) =>
       Object.entries(answersAtMs)
-        .filter(([id]) => isWanted(id))
+        .filter(([id]) => among?.has(id) ?? true)
         .map(([id, atMs]) => ({
           id,
           presence: 'online' as const,
