@@ -203,7 +203,7 @@ async function writeAtOnce({ context, session: { client }, given }: Run, write: 
   // `--undo-on-reject` asks for an undo after the first rejection, so the policy must not weaken it.
   const { policy } = waits && !given.undoOnReject ? (state ?? (await readRolloutState(client))) : { policy: null };
   const settings = { ...flags, tolerate: given.tolerate ?? policy?.tolerate };
-  await prepareWait(client, settings);
+  await prepareWait(client, settings, intent.writes);
   const awaitRouters: AwaitRouters = async (position, entities) => {
     const described =
       waits && position === null && entities ? await describedIn(client, [...entities]) : describedBy(intent);

@@ -45,16 +45,24 @@ export async function routersWithPrefix(client: ApiClient, prefix: string, limit
 const idBefore = (id: string): string =>
   `${id.slice(0, -1)}${String.fromCharCode(id.charCodeAt(id.length - 1) - 1)}\x7f`.slice(0, 64);
 
-/** For decisions that must not take a router for offline which the leader has yet to find out about. */
-export async function settledRouters(client: ApiClient): Promise<readonly RouterView[]> {
+/**
+ * For decisions that must not take a router for offline which the leader has yet to find out about.
+ * @param only the id of the one router that matters
+ */
+export async function settledRouters(client: ApiClient, only?: string): Promise<readonly RouterView[]> {
   const isSettled = async () => !(await client.request('routers.list', { limit: 1 })).provisional || undefined;
   if (!(await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })))
     throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
-  const routers = await allRouters(client);
+  const read = async (verdicts?: true): Promise<readonly RouterView[]> => {
+    if (only === undefined) return allRouters(client, { verdicts });
+    const { routers } = await client.request('routers.list', { verdicts, after: idBefore(only), limit: 1 });
+    return routers.filter(({ id }) => id === only);
+  };
+  const routers = await read();
   // For an older agent, only the verdicts on its configs show whether a rule has a health check.
   const isUndecided = (view: RouterView): boolean =>
     view.online && reportOf(view)?.isAgent === true && reportOf(view)?.programs[0]?.check === 'unknown';
-  return routers.some(isUndecided) ? allRouters(client, { verdicts: true }) : routers;
+  return routers.some(isUndecided) ? read(true) : routers;
 }
 
 /**

@@ -5,6 +5,7 @@ import { targetsOf } from '../../../messaging/rules/rollout/targets.js';
 import { ignoring } from '../../../messaging/wire/errors.js';
 import { entityKey } from '../../../messaging/wire/model/entity-key.js';
 import type { Entity } from '../../../messaging/wire/schemas/model.js';
+import { readSite } from '../../client/read-site.js';
 import { withFiles } from '../../contents/views.js';
 import type { Session } from '../../session/session.js';
 import { type CommandContext, type ExitCode, usageError } from '../../terminal/context.js';
@@ -14,7 +15,7 @@ import { judgeRollout, printCompleted } from '../rollout/flows/follow.js';
 import { PlanView } from '../rollout/flows/plan-view.js';
 import { type Change, type Edit, inputOfEdits, stepsOfEdits } from '../rollout/plan/edit-plan.js';
 import { stageLines } from '../rollout/plan/plan-text.js';
-import { readRolloutState } from '../rollout/plan/rollout-state.js';
+import { type RolloutState, readRolloutState } from '../rollout/plan/rollout-state.js';
 import type { Policies } from '../rollout/plan/stage-flags.js';
 import { type GivenStaging, type StageFlags, stagingOf } from '../rollout/plan/stage-flags.js';
 import type { StageInput } from '../rollout/plan/stage-plan.js';
@@ -72,7 +73,7 @@ export function runUpdates(
     const earlier = staging && (await rolloutCompletedByRequest(client, state.leader, given.requestId));
     const isRepeated =
       ownRollout(state, identity) !== undefined || (earlier !== null && earlier.input === identity.input);
-    const change = needsSteps && !isRepeated ? await changeOf(context, client, edits, given, staging) : undefined;
+    const change = needsSteps && !isRepeated ? await changeOf(context, state, edits, given, staging) : undefined;
     const hasNewData = change ? changesField(change.steps, 'spec.data') : edits.some(({ kind }) => kind === 'config');
     const inLines = staging?.isImplied === true || (staging?.isDefault === true && !hasNewData);
     const reportRollout = rolloutReport(context, client, edits, inLines);
@@ -118,13 +119,23 @@ export function runUpdates(
  */
 function changeOf(
   { out, signal }: CommandContext,
-  client: ApiClient,
+  state: RolloutState,
   edits: readonly Edit[],
   { requestId }: RunSettings,
   staging: GivenStaging | null,
 ): Promise<Change | undefined> {
-  const reading = out.during('Reading the model', stepsOfEdits(client, edits, signal));
+  const steps = siteOf(state, edits, staging).then((site) => stepsOfEdits(state.client, edits, signal, site));
+  const reading = out.during('Reading the model', steps);
   return staging?.isImplied && requestId !== undefined ? reading.catch(ignoring('version-mismatch')) : reading;
+}
+
+/** With the default stages, new data of one site's own config is written at once, so the rest of the model does not matter. */
+async function siteOf({ client, leader }: RolloutState, [edit, other]: readonly Edit[], staging: GivenStaging | null) {
+  const { name, spec = {} } = edit?.patch ?? {};
+  const isData = edit?.kind === 'config' && name === undefined && Object.keys(spec).every((field) => field === 'data');
+  if (!isData || other !== undefined || !staging?.isImplied || !staging.isOptional) return undefined;
+  const entities = await readSite(client, edit.id).catch(ignoring('not-found'));
+  return entities && { entities, status: leader };
 }
 
 /** @param inLines whether to print one JSON line for each entity, as an update of several routers without stages does */

@@ -376,9 +376,11 @@ export const apiVerbs = {
       name: z.string().optional(),
       /** Id of a request that created, updated or deleted the entity. The answer repeats the result of that request. */
       changedBy: requestIdSchema.optional(),
+      /** Also lists up to this many of the entities that refer to it. */
+      referrers: z.int().min(1).max(1000).optional(),
       stale: z.boolean().default(false),
     }),
-    result: written,
+    result: written.extend({ referrers: z.array(entitySchema.pick({ kind: true, id: true })).optional() }),
   },
   'model.list': {
     summary: 'Lists the entities of one kind, ordered by id, in pages.',

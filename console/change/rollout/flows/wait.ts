@@ -6,7 +6,9 @@ import { plural } from '../../../../messaging/util/words.js';
 import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/wire/errors.js';
 import { rejectionRevertIdOf } from '../../../../messaging/wire/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/wire/position.js';
+import type { Entity } from '../../../../messaging/wire/schemas/model.js';
 import type { ReportSummary } from '../../../../messaging/wire/schemas/rollout.js';
+import { ownerOfConfig } from '../../../client/read-site.js';
 import { probationText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type CommandContext, followUp } from '../../../terminal/context.js';
@@ -73,11 +75,22 @@ export function isWaiting({ wait, noWait, detach, waitTimeoutMs, undoOnReject }:
 
 /**
  * Notes which routers are online. Call this just before the first write.
- * @returns the position of the model before that write, unless the command does not wait
+ * @param writes all writes of the command, if they are known
+ * @returns the position of the model before the first write, unless the command does not wait
  */
-export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<Position | undefined> {
+export async function prepareWait(
+  client: ApiClient,
+  given: WaitSettings,
+  [write, other]: readonly Pick<Entity, 'kind' | 'id'>[] = [],
+): Promise<Position | undefined> {
   if (!isWaiting(given)) return undefined;
-  const { listed, position } = await client.request('routers.rollout', { allRejections: true, list: 'online' });
+  const owner = write?.kind === 'config' && other === undefined ? await ownerOfConfig(client, write.id) : undefined;
+  const routers = owner === undefined ? undefined : [owner];
+  const { listed, position } = await client.request('routers.rollout', {
+    allRejections: true,
+    list: 'online',
+    routers,
+  });
   baselines.set(client, await Baseline.read(client, listed));
   return position;
 }

@@ -10,7 +10,7 @@ import { canonicalJson } from '../../../../messaging/wire/model/entity-hash.js';
 import { entityKey, nameKey } from '../../../../messaging/wire/model/entity-key.js';
 import type { Entity, EntityPatch } from '../../../../messaging/wire/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/wire/schemas/rollout-policy.js';
-import { readModel } from '../../../client/read-model.js';
+import { readModel, type WholeModel } from '../../../client/read-model.js';
 import { allOfKind } from '../../../client/read-routers.js';
 import { type Draft, entityRules } from '../../../model-files/entity-rules.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
@@ -44,9 +44,17 @@ export function inputOfEdits(edits: readonly Edit[]): string {
   return hash('sha256', canonicalJson(described)).slice(0, 32);
 }
 
-/** @throws QuorateError if a controller would refuse an edit */
-export async function stepsOfEdits(client: ApiClient, edits: readonly Edit[], signal: AbortSignal): Promise<Change> {
-  const { entities, status } = await readModel({ client, kinds: [], signal });
+/**
+ * @param part the entities that the edits concern, if they need no stages. By default, the whole model is read.
+ * @throws QuorateError if a controller would refuse an edit
+ */
+export async function stepsOfEdits(
+  client: ApiClient,
+  edits: readonly Edit[],
+  signal: AbortSignal,
+  part?: Pick<WholeModel, 'entities' | 'status'>,
+): Promise<Change> {
+  const { entities, status } = part ?? (await readModel({ client, kinds: [], signal }));
   const before = entities.map(withoutStagedData);
   const trial = new TrialModel(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
   const steps: Step[] = [];

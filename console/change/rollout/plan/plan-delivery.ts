@@ -167,9 +167,9 @@ function stageStartTimes({ plan }: StagePlan, { after, routers, bakeMs, at }: Fl
 const refused = (refusal: QuorateError): Delivery => ({ refusal, warnings: [] });
 
 /** Reads the routers as they will be with their new delivered rules, because one change may add both a rule and its config. */
-async function expectedRouters(client: ApiClient, change: Change): Promise<readonly RouterView[]> {
+async function expectedRouters(client: ApiClient, change: Change, only?: string): Promise<readonly RouterView[]> {
   await loadFiles(client, [...new Set(newRulesIn(change).values())]);
-  return withDeliveredRules(await settledRouters(client), change);
+  return withDeliveredRules(await settledRouters(client, only), change);
 }
 
 /**
@@ -220,7 +220,8 @@ async function planAtOnce(
   const isDecisive =
     policy === null ? limited.length > 1 || (missed && firsts.size > 1) : limited.length > 0 || firsts.size > limit;
   if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
-  const routers = known ?? (await expectedRouters(client, change));
+  const [only, other] = new Set([...limited, ...firsts, ...targetsOf(change).routers]);
+  const routers = known ?? (await expectedRouters(client, change, other === undefined ? only : undefined));
   const impact = impactOf({ ...change, policy, routers });
   const refusal = policy
     ? atOnceRefusal(impact, { ...change, policy, routers, args, cluster: leader.cluster })

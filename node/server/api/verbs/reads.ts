@@ -34,7 +34,7 @@ export function readVerbs(
   }
 
   return {
-    'model.get': async ({ kind, id, name, changedBy, stale }) => {
+    'model.get': async ({ kind, id, name, changedBy, referrers: limit, stale }) => {
       await linearizable(stale);
       return () => {
         if (changedBy !== undefined) {
@@ -50,7 +50,9 @@ export function readVerbs(
         const entity = found === undefined ? undefined : storage.model.get(kind, found);
         if (entity === undefined)
           throw new QuorateError('not-found', `there is no ${kind} ${id ?? name ?? ''}`.trimEnd());
-        return { entity, position: position() };
+        const referrers =
+          limit && storage.model.referrers(kind, entity.id, limit).map(({ kind, id }) => ({ kind, id }));
+        return { entity, position: position(), ...(referrers && { referrers }) };
       };
     },
 
