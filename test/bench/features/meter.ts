@@ -4,7 +4,7 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import type { Machine } from '../../project/hosts/machines.js';
-import { outputOf, quorateWith } from '../../support/cli.js';
+import { outputOf, productDefaults, quorateWith } from '../../support/cli.js';
 import { runQuorate } from '../../support/process.js';
 import { costOf, cpuMsWithChildren, peakMbOf } from '../costs.js';
 import { timeoutMs } from '../folders/scene.js';
@@ -115,7 +115,8 @@ export class Meter {
     const { leaderCpuMs, runs } = await this.#measure(async () => ({
       ...noUsage,
       runs: await this.#repeat(async () => {
-        for (const line of lines) await outputOf(quorateWith(flags, { cwd, timeoutMs })(line), code);
+        for (const line of lines)
+          await outputOf(quorateWith(flags, { cwd, timeoutMs, env: productDefaults })(line), code);
       }),
     }));
     this.#record('command', job, { ...once, leaderCpuMs, runs });
