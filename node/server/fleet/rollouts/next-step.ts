@@ -75,7 +75,7 @@ export function judgedAgainInMs(
   if ((rollout.waiting?.[0]?.until ?? -Infinity) - at > beforeWindowMs) return beforeWindowMs;
   if (rollout.waiting?.[0]?.offline) return beforeWindowMs / 2;
   const routers = rollout.stages.reduce((sum, count) => sum + count, 0);
-  const shortestMs = Math.min(2_000, Math.max(50, routers / 3));
+  const shortestMs = Math.min(2_000, Math.max(50, routers));
   const bakeLeftMs = progress?.state === 'baking' ? progress.bakeLeftMs : 0;
   const usualMs = Math.max(shortestMs, isResting(rollout) || bakeLeftMs > 0 ? 500 : Math.min(500, sinceStepMs / 10));
   return bakeLeftMs > 0 ? Math.min(usualMs, bakeLeftMs) : usualMs;

@@ -107,7 +107,7 @@ test('a stage is judged less often if it is large or nothing is due, and always 
     [{}, 30_000, 0, 500],
     [{}, 70, 0, 70],
     [{ passed: 1, pausedBy: 'ann' }, 0, 0, 500],
-    [{ stages: [1, 749, 2_250] }, 0, 0, 1_000],
+    [{ stages: [1, 249, 750] }, 0, 0, 1_000],
     [{ stages: [1, 99_999] }, 30_000, 0, 2_000],
     [{ waiting: night }, 0, 0, 4_000],
   ] as const satisfies readonly [object, number, number, number][]) {
