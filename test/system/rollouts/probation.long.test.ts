@@ -22,6 +22,15 @@ for (const policy of ['clear', 'set --stages 1,100% --bake 100ms'])
     t.regex(stdout, /shop-1 went back to its previous config/);
   });
 
+test('a site that is still going back has not passed its probation', async (t) => {
+  const { atOnce, plain, start } = await startSites(t);
+  await atOnce(files(80));
+  await start('shop-1', { probationMs: 60_000, survivesMs: 3_000, returnMs: 8_000 });
+  const { code, stdout } = await plain(files(harmful));
+  t.is(code, 1, stdout);
+  t.regex(stdout, /shop-1 went back to its previous config/);
+});
+
 test('a router that dies during its probation fails the command', async (t) => {
   const { cluster, atOnce, plain, start, loaded, viewOf } = await startSites(t);
   await atOnce(files(80));

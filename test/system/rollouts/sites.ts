@@ -1,5 +1,6 @@
 /** A real controller, and router clients that a test starts and stops. The port 666 makes a program unhealthy. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { eventually } from '../../../messaging/testing/wait.js';
@@ -19,6 +20,8 @@ interface Program {
   readonly probationMs?: number;
   /** How long the program survives the harmful port. */
   readonly survivesMs?: number;
+  /** How long the program takes to load the earlier port again. */
+  readonly returnMs?: number;
 }
 
 export async function startSites(t: ExecutionContext) {
@@ -34,13 +37,14 @@ export async function startSites(t: ExecutionContext) {
   const viewOf = async (router: string) =>
     (await cluster.api.request('routers.list', {})).routers.find(({ id }) => id === router);
 
-  async function connect(id: string, { probationMs = 0, survivesMs = 0 }: Program = {}, directory = id) {
+  async function connect(id: string, { probationMs = 0, survivesMs = 0, returnMs = 0 }: Program = {}, directory = id) {
     const dataDirectory = directories.getOrInsertComputed(directory, temporaryDirectory);
     const router = await connectRouter({ cluster: cluster.name, servers: [cluster.natsUrl], id, dataDirectory });
     clients.add(router);
     let diesAtMs = Infinity;
     router.onConfig('web.v1', {
-      apply(data, { reason }) {
+      async apply(data, { reason }) {
+        if (reason === 'revert') await sleep(returnMs);
         if (reason !== 'start') loaded.push(`${id} ${data?.['port']}`);
         diesAtMs = data?.['port'] === harmful ? performance.now() + survivesMs : Infinity;
       },

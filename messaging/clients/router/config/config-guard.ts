@@ -23,7 +23,15 @@ import {
   want,
 } from './guard-reducer.js';
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
-import { initialState, mayGoBack, passedContents, passedKeys, reportedHealth, withRecord } from './guard-state.js';
+import {
+  initialState,
+  isGoingBack,
+  mayGoBack,
+  passedContents,
+  passedKeys,
+  reportedHealth,
+  withRecord,
+} from './guard-state.js';
 import { runsOriginals } from './originals.js';
 import { dataKeyOf, isVariant, revisionOf } from './variants.js';
 import type { WindowKeeper } from './window-keeper.js';
@@ -69,6 +77,8 @@ export class ConfigGuard {
   /** Set during a task that has begun after the health check was overdue. */
   #isCatchingUp = false;
   #hasReportedHeldUp = false;
+  /** Set from the end of a way back until its rejection is saved and reported. */
+  #isSettlingReturn = false;
   /** Until then, another program's change may harm this one. */
   #watchedUntilMs = 0;
   /** The keys that were last passed to the handler's `keepReady`; undefined if the handler has applied something since. */
@@ -113,9 +123,13 @@ export class ConfigGuard {
     return refusal ? { state: 'refused', reason: refusal.reason } : { state: 'running' };
   }
 
-  /** Whether the running data is on probation. Only a health check, or the death of the program itself, can end that badly. */
+  /**
+   * Whether the data that was reported as applied may still be taken back. Only a health check, or the death of the program
+   * itself, can cause that. The rejection is reported only after the way back, so the probation lasts until then.
+   */
   get isOnProbation(): boolean {
     const { hasHealthCheck, rendering, times } = this.#options.calls;
+    if (this.#isSettlingReturn || isGoingBack(this.#state)) return true;
     return (
       this.#state.running !== null && mayGoBack(this.#state) && times.probationMs > 0 && (hasHealthCheck || !rendering)
     );
@@ -286,9 +300,11 @@ export class ConfigGuard {
       const { awaitsRules, isRuleOnTrial } = this.#options;
       const context = { ...this.#context(), awaitsRules: awaitsRules?.(), isRuleOnTrial };
       const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, context);
+      this.#isSettlingReturn = isGoingBack(this.#state);
       this.#enter(state);
       await this.#save();
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
+      this.#isSettlingReturn = false;
       if (!isDeepStrictEqual(before, [this.health, this.isOnProbation])) onChange();
     }
     this.#isCatchingUp = false;

@@ -209,6 +209,8 @@ export function mayGoBack({ running, probation, probationEndsAtMs }: GuardState)
   return running === null || (probation.length > 0 && probationEndsAtMs < Infinity);
 }
 
+export const isGoingBack = ({ phase }: GuardState): boolean => 'revert' in phase && phase.revert !== null;
+
 export function withRecord(state: GuardState, change: Partial<GuardState['record']>): GuardState {
   return { ...state, record: { ...state.record, ...change } };
 }
