@@ -330,6 +330,8 @@ export const rolloutParamsSchema = z.object({
    * (`unconfirmed`), or at any time since it was written (`any`). By default, none are.
    */
   lost: z.enum(['unconfirmed', 'any']).optional(),
+  /** With `lost`: a change is unconfirmed while it is on probation. */
+  awaitsProbation: z.boolean().optional(),
   /**
    * Counts a router as lost only if that happened after the model had moved beyond this position. It is meant for a
    * command whose first changes were written much earlier, such as a rollout in stages.

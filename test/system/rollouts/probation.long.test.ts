@@ -49,6 +49,11 @@ test('a router that dies during its probation fails the command', async (t) => {
   await stop();
   const { stdout, stderr } = await running;
   t.regex(stderr, /went offline or restarted/, stdout + stderr);
+  // The command may not have seen the probation before the router died.
+  for (const awaitsProbation of [true, false]) {
+    const { counts } = await cluster.api.request('routers.rollout', { position, lost: 'unconfirmed', awaitsProbation });
+    t.is(counts.lost, awaitsProbation ? 1 : undefined);
+  }
 });
 
 test('with the default bake time, a stage lasts until the probation of its canary has ended', async (t) => {

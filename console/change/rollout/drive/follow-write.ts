@@ -58,6 +58,7 @@ export function followWrite(client: ApiClient, options: FollowOptions): Promise<
     allRejections: options.position === null,
     concerned: true,
     lostAfter,
+    awaitsProbation: options.awaitsProbation,
   };
   let position = options.position ?? undefined;
   let rejectingSinceMs = new Map<string, number>();

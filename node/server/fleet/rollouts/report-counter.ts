@@ -221,7 +221,7 @@ function outcomeOf(
   router: Progress,
   target: Position,
   command: CommandChanges | null,
-  { lost, lostAfter }: Params,
+  { lost, lostAfter, awaitsProbation }: Params,
 ): Outcome {
   const isOffline = router.presence === 'offline';
   if (isOffline && command?.hasDisabled(router)) return { state: router.disabling?.isTold ? 'disabled' : 'pending' };
@@ -234,7 +234,11 @@ function outcomeOf(
     // A session that began after the write says nothing about a router that was online at the write.
     if (lost === 'unconfirmed' && hasReached(session.from, target)) continue;
     const { state } = command.verdictOf(router.lift?.(session) ?? session);
-    if (lost === 'any' || state === 'pending' || state === 'rejected') return { state: 'lost', cause: session.cause };
+    const wasOnProbation =
+      awaitsProbation &&
+      session.applied?.programs.some((each) => each.isOnProbation && command.hasChangedTypes(router.id, each.types));
+    if (lost === 'any' || wasOnProbation || state === 'pending' || state === 'rejected')
+      return { state: 'lost', cause: session.cause };
   }
   return present;
 }
